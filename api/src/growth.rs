@@ -27,6 +27,10 @@ pub use check::Sample;
 /// written whole: each begins with a length, a number or a variant.
 const MARK: u8 = 255;
 
+/// Whether each value's type is compared with its row, name by name. The result depends only on the source, and the tests find a
+/// difference, so releases save this work.
+const CHECKS_NAMES: bool = cfg!(debug_assertions);
+
 /// What is younger than version 1, and since which version it is there.
 ///
 /// ```
@@ -197,7 +201,7 @@ impl Past<'_> {
 
     fn known_beside(young: Row, members: &[&str]) -> Result<usize, String> {
         let known = members.len().saturating_sub(young.1.len());
-        match members[known..].iter().eq(young.1.iter().map(|member| &member.0)) {
+        match !CHECKS_NAMES || members[known..].iter().eq(young.1.iter().map(|member| &member.0)) {
             true => Ok(known),
             false => Err(misfit(young)),
         }

@@ -2,7 +2,7 @@
 
 use serde::ser::{self, Error, Serialize, Serializer};
 
-use super::{AsOf, NONE, Name, Past, Row, is_default, misfit};
+use super::{AsOf, CHECKS_NAMES, NONE, Name, Past, Row, is_default, misfit};
 
 impl<T: Serialize + ?Sized> Serialize for AsOf<'_, &T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -146,7 +146,7 @@ impl<'n, S> Elements<'n, S> {
             return Ok(None);
         }
         match self.young.1 {
-            [(name, since), rest @ ..] if *name == field => {
+            [(name, since), rest @ ..] if !CHECKS_NAMES || *name == field => {
                 self.young.1 = rest;
                 Ok(Some(*since))
             }

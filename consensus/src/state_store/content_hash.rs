@@ -13,6 +13,9 @@ use super::{StateDb, View};
 use crate::keys::{self, GroupId};
 use crate::log_store::read_all;
 
+/// Records are hashed in pieces of at least this size, because BLAKE3 then works on many chunks at once.
+const HASHED_BYTES_MIN: usize = 256 << 10;
+
 /// A content hash and the applied index that it is of.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContentHash {
@@ -154,19 +157,26 @@ pub(super) fn of_database(rocks: &DB, group: GroupId, index: u64) -> Result<Cont
 #[derive(Default)]
 struct Content {
     hasher: blake3::Hasher,
+    /// Records that the hasher has not seen yet.
+    pending: Vec<u8>,
     records: u64,
 }
 
 impl Content {
     fn add(&mut self, key: &[u8], value: &[u8]) {
         for part in [key, value] {
-            self.hasher.update(&(part.len() as u64).to_le_bytes());
-            self.hasher.update(part);
+            self.pending.extend_from_slice(&(part.len() as u64).to_le_bytes());
+            self.pending.extend_from_slice(part);
+        }
+        if self.pending.len() >= HASHED_BYTES_MIN {
+            self.hasher.update(&self.pending);
+            self.pending.clear();
         }
         self.records += 1;
     }
 
-    fn end(self, index: u64) -> ContentHash {
+    fn end(mut self, index: u64) -> ContentHash {
+        self.hasher.update(&self.pending);
         ContentHash { index, hash: *self.hasher.finalize().as_bytes(), records: self.records }
     }
 }

@@ -14,9 +14,13 @@ quorla=$target/release/quorla
 
 say() { printf 'profile: %s\n' "$*"; }
 
-say "adding llvm-tools to the Rust toolchain: llvm-profdata puts the counts together"
-rustup component add llvm-tools
-profdata=$(compgen -G "$(rustc --print sysroot)/lib/rustlib/*/bin/llvm-profdata")
+# LLVM_PROFDATA can name another copy, of the LLVM version that `rustc -vV` prints.
+profdata=${LLVM_PROFDATA:-}
+if [ -z "$profdata" ]; then
+    say "adding llvm-tools to the Rust toolchain: llvm-profdata puts the counts together"
+    rustup component add llvm-tools
+    profdata=$(compgen -G "$(rustc --print sysroot)/lib/rustlib/*/bin/llvm-profdata")
+fi
 
 # The very call of `make release`: the names of functions depend on it.
 RUSTFLAGS="-Cprofile-generate=$counts" CARGO_TARGET_DIR=$target cargo build --workspace --release --bins
@@ -27,6 +31,7 @@ export LLVM_PROFILE_FILE=$counts/%4m.profraw
 "$quorla" demo
 for in_flight in 64 256; do "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 10; done
 for in_flight in 1 64 256; do "$quorla" bench noop --nodes 3 --in-flight "$in_flight" --seconds 10; done
+"$quorla" bench keys --calls 30000 --keys 1000
 "$quorla" bench process
 "$quorla" bench wait
 "$quorla" bench array --tasks 5000

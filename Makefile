@@ -31,7 +31,7 @@ in_env := source .tools/env.sh;
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help setup build release package try-packages release-check profile test fmt fmt-check clippy docs deny doctest tests test-python python-types test-api surface stored sim demo bench tidy soak prove-array prove-worker prove-overload prove-renewal prove-life prove-restore prove-failover
+.PHONY: help setup build release package try-packages release-check profile test fmt fmt-check clippy docs deny doctest tests test-python python-types test-api surface stored sim demo bench tidy soak prove-array prove-worker prove-overload prove-renewal prove-life prove-restore prove-graph prove-failover
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  \1\t\2/p' $(MAKEFILE_LIST) | expand -t 18
@@ -162,3 +162,7 @@ prove-life: build release ## a cluster grows, loses voters, moves and shrinks un
 
 prove-restore: build release ## JOBS jobs, all disks wiped, and the cluster begun anew from its backup
 	@$(in_env) QUORLA_RESTORE_JOBS=$(JOBS) QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))" cargo nextest run --workspace --no-capture -E 'test(/^cluster::backup::all_disks/)'
+
+prove-graph: JOBS = 1000
+prove-graph: build release ## a random graph of JOBS jobs (1000), and the leader killed every 5 seconds
+	@$(in_env) QUORLA_GRAPH_JOBS=$(JOBS) QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))" cargo nextest run --workspace --no-capture -E 'test(/^cluster::graphs::no_job/)'

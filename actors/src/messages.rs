@@ -145,6 +145,9 @@ pub struct Work {
     /// Whether the leader wants to hear of its start, because its queue has a rate.
     #[serde(default)]
     pub is_rated: bool,
+    /// Whether the job names secrets. Its node asks a voter for them.
+    #[serde(default)]
+    pub has_secrets: bool,
 }
 
 impl From<JobSpec> for Work {
@@ -164,6 +167,7 @@ impl From<JobSpec> for Work {
             state: None,
             awaited: Vec::new(),
             is_rated: false,
+            has_secrets: !spec.secrets.is_empty(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What the leader proposes without being asked: assignments, due timers, the chain's assertion, retention (R7, R14, R24).
+//! What the leader proposes without being asked: assignments, due timers and schedules, the chain's assertion, retention (R7, R14, R24).
 //!
 //! Owns the decision and the rule that at most one batch of each kind is on its way; the ledger's `plan` decides who goes
 //! where, and apply checks it again. Refuses to know how a proposal travels. Level-triggered: each call looks at the ledger
@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use quorla_ledger::{
-    command::{Assign, Command},
+    command::{Assign, Command, DefinitionCommand},
     defect::Defect,
     ids::Fence,
     ledger::Ledger,
@@ -20,9 +20,11 @@ use quorla_ledger::{
 
 use permits::{Permits, Rated};
 use retention::{History, Retention};
+use schedules::Schedules;
 
 mod permits;
 pub mod retention;
+mod schedules;
 
 /// Assignments of one round of planning.
 const ASSIGNMENTS_MAX: usize = 256;
@@ -33,7 +35,12 @@ const RETENTION_PAUSE: Millis = Millis(5_000);
 
 /// Expiries of jobs that are on their way together: one at a time would be slower than jobs can end.
 const JOB_EXPIRIES_MAX: usize = 16;
-const EXPIRIES: [Task; 4] = [Task::ExpireJobs, Task::ExpireRequests, Task::ExpireEvents, Task::ExpireArrays];
+/// Runs that are advanced together.
+const RUNS_ADVANCED_MAX: usize = 128;
+/// Deliveries of the cluster's events that are proposed together.
+const EVENT_DELIVERIES_MAX: usize = 8;
+const EXPIRIES: [Task; 5] =
+    [Task::ExpireJobs, Task::ExpireRequests, Task::ExpireEvents, Task::ExpireArrays, Task::ExpireDeliveries];
 
 /// Kinds of proposals; at most one batch of each is on its way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,6 +71,14 @@ pub enum Task {
     ExpireRevocations,
     /// Tokens whose time is over go, and with them the connections that were entered by them.
     ExpireTokens,
+    /// Schedules that are due start their runs.
+    FireSchedules,
+    /// Runs start, stop or skip their next steps.
+    AdvanceRuns,
+    /// Events of the cluster start the definitions that read them.
+    DeliverClusterEvents,
+    /// The ids of old deliveries to webhooks are removed.
+    ExpireDeliveries,
 }
 
 /// A command to propose; its outcome, whichever it is, is told to [`Planner::settled`].
@@ -100,6 +115,7 @@ pub struct Planner {
     /// Where the last look at the lines ended without finding anything.
     plan_from: Option<PlanCursor>,
     permits: Permits,
+    schedules: Schedules,
     /// Kinds of history that held nothing to remove, until they are looked at again.
     retain_again_at: BTreeMap<Task, Millis>,
     asserted_upto: u64,
@@ -114,6 +130,7 @@ impl Planner {
             plan_again_at: Millis(0),
             plan_from: None,
             permits: Permits::new(defect),
+            schedules: Schedules::default(),
             retain_again_at: BTreeMap::new(),
             asserted_upto: 0,
         }
@@ -157,6 +174,17 @@ impl Planner {
             let command = (!tokens.is_empty()).then_some(Command::ExpireTokens { tokens });
             proposals.extend(command.map(|command| Proposal::new(Task::ExpireTokens, command)));
         }
+        if self.is_idle(Task::FireSchedules) {
+            self.schedules.select(ledger, now);
+        }
+        if self.is_idle(Task::AdvanceRuns) {
+            let advance = |run| Proposal::new(Task::AdvanceRuns, DefinitionCommand::AdvanceRun { run }.into());
+            proposals.extend(ledger.due_runs(now).take(RUNS_ADVANCED_MAX).map(advance));
+        }
+        if self.is_idle(Task::DeliverClusterEvents) {
+            let deliver = |_| Proposal::new(Task::DeliverClusterEvents, DefinitionCommand::DeliverClusterEvents.into());
+            proposals.extend((0..ledger.cluster_event_pages().min(EVENT_DELIVERIES_MAX)).map(deliver));
+        }
         proposals.extend(self.assignments(ledger, boot));
         proposals.extend(self.assertion(ledger.meta()));
         self.sent(proposals)
@@ -165,6 +193,17 @@ impl Planner {
     /// Whether [`Self::plan`] stopped where the ledger was looked at for long enough, and would go on at once.
     pub const fn goes_on(&self) -> bool {
         self.plan_from.is_some()
+    }
+
+    /// Whether [`Self::plan`] has found schedules for [`Self::fire_schedules`].
+    pub const fn schedules_are_due(&self) -> bool {
+        self.schedules.are_due()
+    }
+
+    /// The commands for those schedules. `history` is a view at least as new as the ledger in which they were found.
+    pub fn fire_schedules(&mut self, history: &dyn History, now: Millis) -> Vec<Proposal> {
+        let commands = self.schedules.commands(history, now);
+        self.sent(commands.into_iter().map(|command| Proposal::new(Task::FireSchedules, command)).collect())
     }
 
     /// Whether [`Self::retain`] would look at some history now.
@@ -272,6 +311,12 @@ impl Planner {
                 let array = retention.array(meta, history, now);
                 array.map(|array| Command::ExpireArray { array }).into_iter().collect()
             }
+            Task::ExpireDeliveries => {
+                let deliveries = retention::deliveries(history, now, EXPIRED_RECORDS_MAX);
+                let command = (!deliveries.is_empty()).then_some(DefinitionCommand::ExpireDeliveries { deliveries });
+                command.into_iter().map(Command::from).collect()
+            }
+            Task::FireSchedules | Task::AdvanceRuns | Task::DeliverClusterEvents => Vec::new(),
             Task::Assign | Task::FireTimers | Task::AssertHash => Vec::new(),
             Task::StopTasks | Task::StopSteps | Task::ExpireUploads | Task::StopDrained => Vec::new(),
             Task::ExpireRevocations | Task::ExpireTokens => Vec::new(),

@@ -9,12 +9,13 @@
 //! What this module refuses to know: jobs, leases as such, the ledger, and the wall clock. Invariants:
 //! - an attempt that was reported as ended has left no process behind (as far as the warden may kill it);
 //! - no attempt outlives its warden, the node's lease, or the node by more than the time a kill takes;
-//! - whatever a job does, the node's memory per attempt is bounded by the tails and the standard input it was given.
+//! - whatever a job does, the node's memory per attempt is bounded by its tails, standard input and secrets.
 
 pub mod agent;
 pub mod cgroup;
 mod children;
 pub mod environment;
+mod mask;
 pub mod outcome;
 mod ring;
 pub mod spec;

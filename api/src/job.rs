@@ -7,8 +7,10 @@ mod check;
 mod constraint;
 mod counted;
 mod function;
+mod notify;
 mod policy;
 mod read;
+mod secrets;
 
 use std::collections::BTreeMap;
 
@@ -19,8 +21,10 @@ pub use after::{After, ParseWhenError, When};
 pub use constraint::{Constraint, LabelRule, ParseConstraintError};
 pub use counted::{ChosenResources, CountedResources, CountedResourcesError, GPU};
 pub use function::Function;
+pub use notify::notify_receiver;
 pub use policy::{Backoff, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts};
 pub use read::{Place, ReadJobError};
+pub use secrets::check_job_secrets;
 
 use crate::limits::OUTPUT_TAIL_BYTES_DEFAULT;
 use crate::payload::Payload;
@@ -119,6 +123,12 @@ pub struct JobRequest {
     #[schemars(length(max = crate::limits::AFTER_MAX))]
     #[serde(default)]
     pub after: Vec<After>,
+    /// Variables whose values are secrets: the name of the variable, and the name of the secret. Default: none.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, String>,
+    /// A URL to which its end is posted. The nodes' configuration must allow its host. Default: none.
+    #[serde(default)]
+    pub notify: Option<String>,
 }
 
 impl JobRequest {
@@ -150,6 +160,8 @@ impl JobRequest {
             restart: Restart::default(),
             key: None,
             after: Vec::new(),
+            secrets: BTreeMap::new(),
+            notify: None,
         }
     }
 

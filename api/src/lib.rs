@@ -7,6 +7,8 @@
 
 pub mod amount;
 pub mod codec;
+mod definition;
+mod graph;
 pub mod growth;
 mod ids;
 mod job;
@@ -21,11 +23,14 @@ mod reply;
 mod request;
 mod role;
 mod schema;
+mod secret;
 mod step;
 mod suggest;
 pub mod text;
 mod view;
 
+pub use definition::*;
+pub use graph::*;
 pub use ids::*;
 pub use job::*;
 pub use key::*;
@@ -37,6 +42,7 @@ pub use refusal::*;
 pub use reply::*;
 pub use request::*;
 pub use role::*;
+pub use secret::*;
 pub use step::*;
 pub use suggest::nearest;
 pub use view::*;

@@ -44,6 +44,72 @@ pub const CONSTRAINT_VALUES_MAX: usize = 64;
 pub const CONSTRAINT_BYTES_MAX: usize = 4096;
 /// Jobs that one job can wait for before it starts.
 pub const AFTER_MAX: usize = 100;
+/// Jobs in one request in which jobs wait for each other, and steps of one definition.
+pub const GRAPH_JOBS_MAX: usize = 100;
+
+/// Dependencies that these jobs or steps name, in all.
+pub const GRAPH_EDGES_MAX: usize = 400;
+
+/// Definitions in a cluster.
+pub const DEFINITIONS_MAX: usize = 250_000;
+
+/// Bytes of one definition, in its binary encoding.
+pub const DEFINITION_BYTES_MAX: usize = 256 * 1024;
+
+/// Bytes of a definition file. The largest definition fits, even if each of its bytes is escaped.
+pub const DEFINITION_FILE_BYTES_MAX: usize = 8 * DEFINITION_BYTES_MAX;
+
+/// Levels of lists and tables in a definition file.
+pub const DEFINITION_FILE_DEPTH_MAX: usize = 32;
+
+/// Bytes of all definitions of one `quorla apply`, in their binary encoding.
+pub const APPLY_BYTES_MAX: usize = 256 * 1024 * 1024;
+
+/// Definitions that `quorla apply` has sent, and that are not answered yet.
+pub const APPLY_IN_FLIGHT_MAX: usize = 64;
+
+/// Bytes of the name of a definition, of one of its steps, of an event, or of a secret.
+pub const SHORT_NAME_BYTES_MAX: usize = 63;
+
+/// Versions of a definition that are kept for a rollback.
+pub const DEFINITION_VERSIONS_KEPT: u32 = 10;
+
+/// Notes that are kept in the history of a definition: changes, skipped runs, and refused deliveries.
+pub const DEFINITION_NOTES_KEPT: u64 = 100;
+
+/// Definitions, or runs of one definition, in one page of a list.
+pub const DEFINITIONS_LISTED_MAX: usize = 500;
+
+/// Due times of a schedule that one request can ask for.
+pub const DUE_TIMES_MAX: u32 = 1_000;
+
+/// Definitions that one event can start.
+pub const EVENT_READERS_MAX: usize = 64;
+
+/// Bytes of the input of an event. Each of its readers gets a copy.
+pub const EVENT_BYTES_MAX: usize = 64 * 1024;
+
+/// How far the signed timestamp of a webhook may be from the node's clock, in milliseconds.
+pub const HOOK_AGE_MS_MAX: u64 = 5 * 60 * 1000;
+
+/// A node notes refused deliveries at most this often for each definition and reason, in milliseconds.
+pub const HOOK_NOTE_EVERY_MS: u64 = 10_000;
+
+/// Bytes of the URL to which the end of a job is posted.
+pub const NOTIFY_URL_BYTES_MAX: usize = 2048;
+
+/// How long the id of a webhook's delivery is remembered, in milliseconds.
+pub const DELIVERY_WINDOW_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+
+/// Secrets in a cluster.
+pub const SECRETS_MAX: u32 = 2_000;
+/// Bytes of the value of a secret.
+pub const SECRET_BYTES_MAX: usize = 16 * 1024;
+/// Secrets of one job.
+pub const JOB_SECRETS_MAX: usize = 32;
+/// Bytes of the name of a variable that receives a secret.
+pub const SECRET_VARIABLE_BYTES_MAX: usize = 128;
+
 /// Bytes of the key of a job.
 pub const KEY_BYTES_MAX: usize = 256;
 /// Keys in one page of a list.

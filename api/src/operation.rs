@@ -74,6 +74,7 @@ impl Request {
 
             Self::Submit(_) => declared("submit_job", "submit a job", Changes, Clients, AtOnce),
             Self::SubmitMany(_) => declared("submit_jobs", "submit jobs", Changes, Clients, AtOnce),
+            Self::SubmitGraph(_) => declared("submit_graph", "submit jobs", Changes, Clients, AtOnce),
             Self::Run(_) => declared("wait_run", "submit a job", Changes, Clients, AtOnce),
             Self::Wait(wait) => {
                 declared("wait_job", "wait for a job", Repeatable, Clients, within(wait.timeout_ms, wait.read))
@@ -110,6 +111,8 @@ impl Request {
 
             Self::Step(request) => request.operation(),
             Self::Key(request) => request.operation(),
+            Self::Definition(request) => request.operation(),
+            Self::Secret(request) => request.operation(),
             Self::Worker(request) => request.operation(),
 
             Self::Events(query) => {

@@ -3,10 +3,13 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::definition::DefinitionReply;
+use crate::graph::GraphSubmitted;
 use crate::ids::JobId;
 use crate::key::KeyReply;
 use crate::queue::QueueReply;
 use crate::refusal::ErrorBody;
+use crate::secret::SecretReply;
 use crate::step::StepReply;
 use crate::view::{
     ArrayView, AuthorityView, Certificate, ClusterStatus, ContentHash, CopyPiece, CreatedToken, EventPage,
@@ -118,6 +121,12 @@ pub enum Reply {
     Step(StepReply),
     /// To `Key`.
     Key(KeyReply),
+    /// To `Definition`.
+    Definition(DefinitionReply),
+    /// To `SubmitGraph`.
+    GraphSubmitted(GraphSubmitted),
+    /// To `Secret`.
+    Secret(SecretReply),
 }
 
 /// The server's greeting.

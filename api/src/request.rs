@@ -30,10 +30,13 @@ pub use worker::{
 };
 
 use crate::codec::GROWTH;
+use crate::definition::DefinitionRequest;
+use crate::graph::SubmitGraph;
 use crate::ids::{JobId, RequestId};
 use crate::job::JobRequest;
 use crate::key::KeyRequest;
 use crate::queue::QueueRequest;
+use crate::secret::SecretRequest;
 use crate::step::StepRequest;
 
 /// The version of the client plane that this library speaks.
@@ -157,6 +160,12 @@ pub enum Request {
     Key(KeyRequest),
     /// Something of a worker.
     Worker(WorkerRequest),
+    /// Something about definitions.
+    Definition(DefinitionRequest),
+    /// Accept jobs that wait for each other: all of them, or none.
+    SubmitGraph(SubmitGraph),
+    /// Something about secrets.
+    Secret(SecretRequest),
 }
 
 /// Who calls, and in which version of the protocol.

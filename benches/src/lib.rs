@@ -141,5 +141,8 @@ fn spec() -> JobSpec {
         restart: Default::default(),
         key: None,
         after: Vec::new(),
+        secrets: BTreeMap::new(),
+        notify: None,
+        origin: None,
     }
 }

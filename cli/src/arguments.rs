@@ -3,11 +3,13 @@
 use clap::{Args, Parser, Subcommand};
 
 use crate::agent::AgentCommand;
+use crate::apply::Apply;
 use crate::array::ArrayCommand;
 use crate::backup::BackupCommand;
 use crate::bench::BenchCommand;
 use crate::cluster::ClusterCommand;
 use crate::config::ConfigCommand;
+use crate::definition::DefinitionCommand;
 use crate::demo::Demo;
 use crate::dev::Dev;
 use crate::doctor::Doctor;
@@ -22,6 +24,8 @@ use crate::node::NodeCommand;
 use crate::output::Form;
 use crate::profile::ProfileCommand;
 use crate::queue::QueueCommand;
+use crate::schedule::ScheduleCommand;
+use crate::secret::SecretCommand;
 use crate::token::TokenCommand;
 use crate::worker::WorkerCommand;
 
@@ -81,6 +85,15 @@ pub(crate) enum Command {
     /// Run one command as many tasks, and follow their progress
     #[command(subcommand)]
     Array(ArrayCommand),
+    /// Create or update definitions from TOML, YAML or JSON files
+    #[command(after_help = crate::apply::EXAMPLES)]
+    Apply(Apply),
+    /// List, start, pause and roll back definitions: pipelines, schedules, webhooks, readers of events
+    #[command(subcommand)]
+    Definition(DefinitionCommand),
+    /// Show when a definition runs next
+    #[command(subcommand)]
+    Schedule(ScheduleCommand),
     /// Start, list, label and drain nodes
     #[command(subcommand)]
     Node(NodeCommand),
@@ -93,7 +106,7 @@ pub(crate) enum Command {
     /// List the workers: programs that run functions
     #[command(subcommand)]
     Worker(WorkerCommand),
-    /// Follow the events of the cluster
+    /// Publish events, and follow those of the cluster
     #[command(subcommand)]
     Event(EventCommand),
     /// Watch nodes, queues, running jobs and workers on one screen
@@ -105,6 +118,9 @@ pub(crate) enum Command {
     /// Create, list and revoke access tokens for people and programs
     #[command(subcommand)]
     Token(TokenCommand),
+    /// Set, list and remove secrets, which jobs and webhooks use by name
+    #[command(subcommand)]
+    Secret(SecretCommand),
     /// Log in to a cluster with a token; later commands use that cluster
     #[command(after_help = crate::login::EXAMPLES)]
     Login(Login),

@@ -11,6 +11,7 @@ mod idle;
 mod load;
 mod measured;
 mod process;
+mod schedules;
 mod seen;
 mod spawn;
 mod submit;
@@ -101,6 +102,12 @@ pub(crate) enum BenchCommand {
         is how many nodes were started per second until the first job was done; its floor is processes of /bin/true."
     )]
     Idle(Idle),
+    /// Measure what idle schedules cost, and how soon many that are due together have their runs
+    #[command(after_help = "Example:\n  quorla bench schedules --idle 100000 --due 10000 -o json\n\n\
+        First the CPU use of the nodes is measured while no schedule is due. Then more schedules are applied, all due \
+        in the same second. The report has the time from that second until a majority has stored all their runs. Their \
+        queue is paused, so the runs start no processes. The goals are 2 % of a core and 5 s.")]
+    Schedules(Schedules),
 }
 
 /// The cluster that is measured.
@@ -197,6 +204,21 @@ pub(crate) struct Idle {
     seconds: u32,
 }
 
+#[derive(Debug, Args)]
+pub(crate) struct Schedules {
+    #[command(flatten)]
+    place: Place,
+    /// Number of schedules that are not due
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(100..=200_000))]
+    idle: u32,
+    /// Number of schedules that are due in the same second
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=50_000))]
+    due: u32,
+    /// Seconds to measure the idle nodes, after a pause of the same length
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=3600))]
+    seconds: u32,
+}
+
 impl BenchCommand {
     fn place(&self) -> &Place {
         match self {
@@ -207,6 +229,7 @@ impl BenchCommand {
             Self::Array(arguments) => &arguments.place,
             Self::Failover(arguments) => &arguments.place,
             Self::Idle(arguments) => &arguments.place,
+            Self::Schedules(arguments) => &arguments.place,
         }
     }
 
@@ -272,6 +295,7 @@ async fn measure(
         BenchCommand::Array(Array { tasks, kills, .. }) => array::measure(cluster, *tasks, *kills, output).await,
         BenchCommand::Failover(Failover { kills, rate, .. }) => failover::measure(cluster, *kills, *rate, output).await,
         BenchCommand::Idle(Idle { seconds, .. }) => idle::measure(cluster, since, *seconds, output).await,
+        BenchCommand::Schedules(terms) => schedules::measure(cluster, terms, output).await,
     }
 }
 

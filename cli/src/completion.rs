@@ -1,14 +1,18 @@
 //! `quorla completion`: prints a script for the shell. With it, the shell asks this program for completions, and this
 //! program asks the cluster for ids of jobs and names of nodes, queues and functions.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::{Arg, CommandFactory as _, ValueHint};
 use clap_complete::env::Shells;
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
-use quorla_client::{Client, Error, JobSummary, KeysQuery, ListQuery, Options, Profile, ReadLevel, profile};
+use quorla_client::{
+    Client, ClusterEvent, Error, JobSummary, KeysQuery, ListQuery, Options, Profile, ReadLevel, profile,
+};
 
 use crate::arguments::{Cli, Completion};
+use crate::definition::trigger;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::function::named;
@@ -17,7 +21,7 @@ use crate::output::Output;
 pub(crate) const EXAMPLES: &str = "Examples:\n  quorla completion bash > ~/.local/share/bash-completion/completions/quorla\n  \
     quorla completion fish > ~/.config/fish/completions/quorla.fish\n  \
     source <(quorla completion zsh)                                 in ~/.zshrc\n\n\
-    The shell also completes job ids, and names of nodes, queues, functions and profiles, if the cluster answers \
+    The shell also completes job ids, and names of nodes, queues, functions, definitions and profiles, if the cluster answers \
     quickly. Print the script again after an upgrade.";
 
 /// With this variable set, this program prints completions instead of running a command.
@@ -30,7 +34,9 @@ type Candidates = Vec<CompletionCandidate>;
 type Find = fn() -> Candidates;
 
 /// Completions for the value of an argument, by its name in the help.
-const KNOWN: [(&str, Find); 8] = [
+const KNOWN: [(&str, Find); 10] = [
+    ("DEFINITION", || asked(definitions)),
+    ("EVENT", || asked(events)),
     ("AGENT", || asked(agents)),
     ("JOB", || asked(jobs)),
     ("ID", || asked(jobs)),
@@ -142,6 +148,18 @@ async fn queues(client: Client) -> Result<Candidates, Error> {
 async fn agents(client: Client) -> Result<Candidates, Error> {
     let agents = client.agents(KeysQuery::default()).await?.agents;
     Ok(agents.into_iter().map(|agent| candidate(format!("{}/{}", agent.function, agent.key), agent.queue)).collect())
+}
+
+async fn definitions(client: Client) -> Result<Candidates, Error> {
+    let definitions = client.definitions(None).await?.definitions;
+    Ok(definitions.into_iter().map(|one| candidate(one.name, trigger(one.on.as_ref()))).collect())
+}
+
+/// The events that definitions read, and that users can publish.
+async fn events(client: Client) -> Result<Candidates, Error> {
+    let definitions = client.definitions(None).await?.definitions;
+    let names: BTreeSet<&str> = definitions.iter().filter_map(|one| one.on.as_ref()?.event()).collect();
+    Ok(names.into_iter().filter(|name| !name.starts_with(ClusterEvent::PREFIX)).map(CompletionCandidate::new).collect())
 }
 
 async fn functions(client: Client) -> Result<Candidates, Error> {

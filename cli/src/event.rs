@@ -1,4 +1,6 @@
-//! `quorla event`: prints the events of the cluster as they happen.
+//! `quorla event`: publishes events, and prints those of the cluster as they happen.
+
+mod publish;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
@@ -25,6 +27,9 @@ pub(crate) enum EventCommand {
     /// Print events as they happen, until Ctrl-C
     #[command(after_help = EXAMPLES)]
     Tail(Tail),
+    /// Start all definitions that read an event
+    #[command(after_help = publish::EXAMPLES)]
+    Publish(publish::Publish),
 }
 
 #[derive(Debug, Args)]
@@ -55,7 +60,14 @@ struct Wanted {
 }
 
 pub(crate) async fn run(command: EventCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let EventCommand::Tail(Tail { from, job, kind: kinds }) = command;
+    match command {
+        EventCommand::Tail(arguments) => tail(arguments, session, output).await,
+        EventCommand::Publish(arguments) => publish::run(arguments, session, output).await,
+    }
+}
+
+async fn tail(arguments: Tail, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let Tail { from, job, kind: kinds } = arguments;
     let connected = session.connect().await?;
     let job = match job {
         Some(job) => Some(connected.job(&job).await?),

@@ -169,6 +169,8 @@ mod tests {
             step_of: None,
             steps: 0,
             question: None,
+            origin: None,
+            run_steps: Vec::new(),
         }
     }
 

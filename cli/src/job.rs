@@ -9,9 +9,10 @@ mod duration;
 mod each;
 mod explain;
 mod from_file;
+mod graph;
 mod here;
 mod history;
-mod input;
+pub(crate) mod input;
 mod limits;
 mod list;
 mod logs;
@@ -35,11 +36,14 @@ use clap::{Args, Subcommand};
 use quorla_client::JobId;
 use serde_json::Value;
 
-pub(crate) use duration::{label, span_ms};
+pub(crate) use after::AfterFlags;
+pub(crate) use duration::{bytes, cpu_milli, label, memory_bytes, span_ms};
+pub(crate) use here::is_place;
 pub(crate) use history::detail;
-pub(crate) use request::{RequestFlags, key};
-pub(crate) use rows::{ended, page};
-pub(crate) use show::held;
+pub(crate) use request::{RequestFlags, RestartName, SignalName, backoff, key};
+pub(crate) use rows::{ended, page, state, took};
+pub(crate) use show::{PRINCIPAL_CHARS_SHOWN, held};
+pub(crate) use wait::accepted;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -74,12 +78,11 @@ pub(crate) enum JobCommand {
     Logs(logs::Logs),
     /// Cancel jobs
     #[command(aliases = ["stop", "kill"])]
-    #[command(after_help = "Example:\n  quorla job cancel 3f2k --reason 'wrong input'")]
+    #[command(after_help = "Example:\n  quorla job cancel 3f2k --reason 'wrong input'\n\n\
+        In a run of a definition, steps with `when = \"end\"` still run. A second cancel stops them, too.")]
     Cancel(cancel::Cancel),
     /// Run an ended job again, as a new job
-    #[command(after_help = "Example:\n  quorla job retry last\n\n\
-        A retry does not wait for other jobs, as --after says for the first run. Jobs that were skipped because of this one \
-        stay skipped: retry them, too, once it has succeeded.")]
+    #[command(after_help = retry::EXAMPLES)]
     Retry(retry::Retry),
     /// Pause jobs: they do not start until they are resumed
     #[command(after_help = pause::EXAMPLES)]

@@ -3,13 +3,15 @@
 //! ```text
 //! arguments  the command tree          exit, fault  how a command ends
 //! output     table, plain, json, ...   session      profile, client, `last`
-//! job, array, worker, event, queue, node, cluster, token, profile, backup, config    one module per noun
+//! job, array, definition, schedule, worker, event, queue, node, cluster, token, profile, backup, config    one module per noun
+//! apply      definition files: reads, checks, compares and writes them
 //! top        the cluster on one screen
 //! local      clusters of real processes on this machine: `dev`, `drill`, `demo`, `bench` and the tests use it
 //! ```
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod agent;
+mod apply;
 mod arguments;
 mod array;
 mod backup;
@@ -19,6 +21,7 @@ mod cluster;
 mod completion;
 mod config;
 mod configured;
+mod definition;
 mod demo;
 mod dev;
 mod doctor;
@@ -38,6 +41,8 @@ mod output;
 mod profile;
 mod queue;
 mod results;
+mod schedule;
+mod secret;
 mod session;
 mod stall;
 mod starting;
@@ -94,8 +99,14 @@ pub fn main() -> ExitCode {
 fn usage(mut error: clap::Error, arguments: impl Iterator<Item = String>) -> ExitCode {
     let words = noun_and_verb(arguments);
     if error.kind() == ErrorKind::UnknownArgument && words.get(1).is_some_and(|verb| verb == "retry") {
-        let repeats = "a retry repeats the job as it was; to change something, submit a new job";
+        let repeats = "a retry repeats the job as it was; to change its options, submit a new job";
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![repeats.into()]));
+    }
+    if words.first().is_some_and(|noun| noun == "call")
+        && error.get(ContextKind::InvalidArg).is_some_and(|flag| flag.to_string() == "--secret")
+    {
+        let tip = "a function runs within its worker; start the worker as a job with --secret";
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     if error.kind() == ErrorKind::InvalidSubcommand
         && let Some(whole) = meant::meant(&words)
@@ -144,6 +155,9 @@ fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
         Command::Agent(command) => on_runtime(session.settling(agent::run(command, &session, output))),
         Command::Worker(command) => on_runtime(session.settling(worker::run(&command, &session, output))),
         Command::Event(command) => on_runtime(session.settling(event::run(command, &session, output))),
+        Command::Apply(apply) => on_runtime(session.settling(apply::run(apply, &session, output))),
+        Command::Definition(command) => on_runtime(session.settling(definition::run(command, &session, output))),
+        Command::Schedule(command) => on_runtime(session.settling(schedule::run(command, &session, output))),
         Command::Top => on_runtime(session.settling(top::run(&session, output))),
         Command::Profile(command) => profile::run(command, &session, output),
         Command::Array(command) => on_runtime(session.settling(array::run(command, &session, output))),
@@ -151,6 +165,7 @@ fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
         Command::Node(command) => on_runtime(session.settling(node::run(command, &session, output))),
         Command::Queue(command) => on_runtime(session.settling(queue::run(command, &session, output))),
         Command::Cluster(command) => on_runtime(session.settling(cluster::run(command, &session, output))),
+        Command::Secret(command) => on_runtime(session.settling(secret::run(command, &session, output))),
         Command::Token(command) => on_runtime(session.settling(token::run(command, &session, output))),
         Command::Login(login) => on_runtime(login::run(login, &session, output)),
         Command::Backup(command) => on_runtime(session.settling(backup::run(command, &session, output))),

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 pub(crate) use plain::Plain;
 pub(crate) use table::Table;
-pub(crate) use time::{ago, date, date_with_ms, moment_ms, span};
+pub(crate) use time::{ago, date, date_in_utc, date_with_ms, moment_ms, span};
 
 use crate::exit::Exit;
 use crate::fault::Fault;

@@ -2,33 +2,42 @@
 
 pub(crate) mod after;
 pub(crate) mod array;
+pub(crate) mod array_end;
 pub(crate) mod array_expiry;
 pub(crate) mod assign;
 pub(crate) mod attempt;
+pub(crate) mod check;
 pub(crate) mod cluster;
+pub(crate) mod definition;
 pub(crate) mod drain;
 pub(crate) mod expire;
+pub(crate) mod graph;
 pub(crate) mod guard;
 pub(crate) mod job;
 pub(crate) mod key;
 pub(crate) mod label;
 pub(crate) mod limit;
 pub(crate) mod node;
+pub(crate) mod notification;
 pub(crate) mod pause;
 pub(crate) mod progress;
 pub(crate) mod question;
 pub(crate) mod request;
+pub(crate) mod retry;
+pub(crate) mod run;
+pub(crate) mod secret;
 pub(crate) mod step;
 pub(crate) mod task;
 pub(crate) mod timer;
 pub(crate) mod token;
 pub(crate) mod transaction;
+pub(crate) mod trigger;
 pub(crate) mod trust;
 pub(crate) mod upload;
 
 use self::transaction::Transaction;
 use crate::{
-    command::Command,
+    command::{Command, RetryFrom},
     ledger::Records,
     limits::RECORDS_TOUCHED_MAX,
     reply::{Refusal, Reply},
@@ -42,6 +51,7 @@ impl<R: Records> Transaction<'_, R> {
         let before = self.records_touched();
         let outcome = self.dispatch(command);
         self.save_arrays();
+        self.save_cluster_events();
         let touched = self.records_touched() - before;
         assert!(touched <= RECORDS_TOUCHED_MAX, "R8: a command touched {touched} records");
         assert!(outcome.is_ok() || touched == 0, "a refusal changes nothing");
@@ -56,7 +66,9 @@ impl<R: Records> Transaction<'_, R> {
             Command::LapseNode { node, epoch } => self.lapse_node(node, epoch),
             Command::DrainNode(drain) => self.drain_node(drain),
             Command::Submit(submit) => self.submit(submit),
-            Command::Retry { request, job, seed } => self.retry(&request, job, seed),
+            Command::Retry { request, job, seed } => {
+                self.retry_from(RetryFrom { request, job, from: None, input: None, seed })
+            }
             Command::Cancel { request, job, reason } => self.cancel(&request, job, reason),
             Command::Assign(assign) => self.assign(&assign),
             Command::EndAttempt(end) => self.end_attempt(end),
@@ -96,7 +108,11 @@ impl<R: Records> Transaction<'_, R> {
             Command::StopSteps { requester } => self.stop_steps(requester),
             Command::AnswerQuestion(given) => self.answer(given),
             Command::ChangeState(change) => self.change_state(change),
+            Command::Notification(tried) => Ok(self.note_try(tried)),
             Command::LimitQueue { request, queue, limits } => self.limit_queue(&request, queue, limits),
+            Command::Definition(command) => self.dispatch_definition(*command),
+            Command::SubmitGraph(graph) => self.submit_graph(graph),
+            Command::Secret(command) => self.dispatch_secret(command),
         }
     }
 }

@@ -23,7 +23,7 @@ use crate::{
     limits::{LOST_ATTEMPTS_MAX, TASKS_PAUSING_MAX},
     outcome::{Deadline, Failure},
     record::{AttemptRecord, JobRecord, JobState, Pause},
-    spec::{Demand, RetryPolicy, Timeouts},
+    spec::{After, Demand, RetryPolicy, Timeouts},
     units::{Bytes, Millis},
 };
 
@@ -68,6 +68,9 @@ pub struct ArrayRecord {
     pub items_of: Option<JobId>,
     /// Bytes of the longest item.
     pub item_bytes_max: u32,
+    /// The run of which it is a step.
+    #[serde(default)]
+    pub run: Option<JobId>,
 }
 
 /// How far an array is.
@@ -103,6 +106,12 @@ pub struct ArrayProgress {
     pub borrowers: u32,
     /// Set while none of its tasks may start.
     pub paused: Option<Pause>,
+    /// Jobs and arrays that it still waits for.
+    #[serde(default)]
+    pub after: Vec<After>,
+    /// The one that did not end in the required way: this array was skipped.
+    #[serde(default)]
+    pub unmet: Option<After>,
 }
 
 /// Where an array stands.
@@ -129,6 +138,11 @@ pub enum ArrayState {
         at: Millis,
         /// What is next to be removed.
         step: ExpiryStep,
+    },
+    /// Waits for other jobs to end (R55).
+    Blocked {
+        /// Since then.
+        since: Millis,
     },
 }
 
@@ -268,6 +282,7 @@ impl ArrayProgress {
         let whole = timeouts.job_ms.map(|ms| submitted_at.after(Millis(ms)));
         match self.state {
             _ if self.counts.waiting == 0 => None,
+            ArrayState::Blocked { .. } => whole,
             ArrayState::Delayed { until } => Some(whole.map_or(until, |whole| whole.min(until))),
             ArrayState::Open { since } => {
                 let queue = timeouts.queue_ms.map(|ms| since.after(Millis(ms)));
@@ -305,6 +320,7 @@ impl ArrayProgress {
             (Some(Closed { at, deadline: Some(deadline) }), _) => JobState::DeadlineExceeded { at, deadline },
             (Some(Closed { at, deadline: None }), _) => JobState::Cancelled { at },
             (None, ArrayState::Delayed { until }) => JobState::Delayed { until },
+            (None, ArrayState::Blocked { since }) => JobState::Blocked { since },
             (None, ArrayState::Open { since }) => JobState::Queued { since },
             // An array ends with its last task, so that none waits then.
             (None, ArrayState::Ended { at } | ArrayState::Expiring { at, .. }) => JobState::Cancelled { at },

@@ -3,6 +3,7 @@
 //! A command carries everything that apply may need, time and random bits included, for apply reads neither (R8).
 
 mod cluster;
+mod definition;
 mod key;
 mod node;
 mod step;
@@ -14,12 +15,15 @@ use serde::{Deserialize, Serialize};
 use crate::{
     disk::DiskLevel,
     ids::{ChainHash, Epoch, Fence, JobId, KeyId, NodeId, Principal, RequestId, RootId, TokenId},
+    notification::NoteTry,
     outcome::{AttemptEnd, Progress, Tails},
+    secret::SecretCommand,
     spec::JobSpec,
     units::Millis,
 };
 
 pub use cluster::{AdmitStorage, BeginGeneration, FoundCluster};
+pub use definition::{DefinitionCommand, Delivery, Due, FirstDue, GraphSpec, Publish, RetryFrom, SubmitGraph};
 pub use key::{ChangeState, StateChange};
 pub use node::{DrainNode, DrainOrder, LabelNode, RegisterNode};
 pub use step::{AnswerQuestion, AwaitSteps, RequestStep};
@@ -256,6 +260,14 @@ pub enum Command {
         /// Its limits from now on.
         limits: QueueLimits,
     },
+    /// Changes a definition, or starts or advances its runs.
+    Definition(Box<DefinitionCommand>),
+    /// Accepts jobs that wait for each other: all of them, or none (R55).
+    SubmitGraph(SubmitGraph),
+    /// Sets or removes a secret, or hands the keys of secrets over to a new root.
+    Secret(SecretCommand),
+    /// Records a try to post the end of a job, and sets the time of the next one.
+    Notification(NoteTry),
 }
 
 /// Who asks for a change, and under which name it is remembered (R10).

@@ -56,6 +56,10 @@ pub enum Defect {
     PermitsForgotten,
     /// A job starts when the first of those that it waits for has ended.
     FirstDependencyIsEnough,
+    /// A due time gets a run even if the record of its schedule has a later one.
+    DueTimeUnchecked,
+    /// The ids of deliveries to webhooks are not remembered.
+    DeliveryForgotten,
     /// No bug, but the build that will follow this one as far as versions go: it knows one more version of commands, and in that
     /// one pausing a queue is new.
     NextVersion,

@@ -49,7 +49,7 @@ pub enum Waiting {
     LastSteps(u32),
     /// A question, for its answer.
     Answer,
-    /// For other jobs to end, before it starts.
+    /// For other jobs to end: those in its `after`, or the steps of a run.
     Others,
     /// Another job with its key has not ended. None: the key is free, and the job is queued next.
     Turn(Option<JobId>),
@@ -131,7 +131,7 @@ impl Ledger {
                 JobState::Waiting { .. } => Some(Waiting::Steps(self.live_steps(job))),
                 JobState::Closing { .. } => Some(Waiting::LastSteps(self.live_steps(job))),
                 JobState::Asked { .. } => Some(Waiting::Answer),
-                JobState::Blocked { .. } => Some(Waiting::Others),
+                JobState::Blocked { .. } | JobState::RunningSteps { .. } => Some(Waiting::Others),
                 _ => None,
             },
             Stage::Held => Some(Waiting::Resume),
@@ -159,6 +159,7 @@ impl Ledger {
         let progress = &array.progress;
         match progress.state {
             ArrayState::Delayed { until } => Some(Waiting::Until(until)),
+            ArrayState::Blocked { .. } => Some(Waiting::Others),
             _ if progress.cancelled => Some(Waiting::Cancellation),
             _ if progress.counts.waiting + progress.pausing() == 0 => Some(Waiting::Tasks(progress.counts.live())),
             _ if progress.paused.is_some() => Some(Waiting::Resume),

@@ -6,6 +6,7 @@
 pub(crate) mod after;
 pub(crate) mod arrays;
 mod deadlock;
+pub(crate) mod definitions;
 pub(crate) mod keys;
 pub(crate) mod nodes;
 pub(crate) mod queue;
@@ -20,6 +21,7 @@ use std::{
 use self::{
     after::Dependents,
     arrays::Arrays,
+    definitions::Definitions,
     keys::Keys,
     nodes::Nodes,
     queue::{Queue, Rank},
@@ -31,6 +33,7 @@ use quorla_api::QueueLimits;
 use crate::{
     defect::Defect,
     ids::{JobId, NodeId},
+    notification::Notifications,
     outcome::StopCause,
     queues::QueueCounts,
     record::{Ends, JobRecord, JobState, Pause, Placed},
@@ -49,6 +52,8 @@ pub(crate) struct Hot {
     pub(crate) steps: Steps,
     pub(crate) keys: Keys,
     pub(crate) dependents: Dependents,
+    pub(crate) definitions: Definitions,
+    pub(crate) notifications: Notifications,
     /// Shared with whoever looks: it changes seldom, and is then another one.
     pub(crate) trust: Arc<Trust>,
     /// How many storages are to vote.
@@ -115,6 +120,9 @@ impl Hot {
             let key = self.keys.name(record.id);
             key.into_iter().for_each(|key| self.settle_key(&key));
             self.index_dependent(record);
+            if let Some(at) = record.run().and_then(|run| run.advance_at) {
+                self.definitions.put_run(record.id, at);
+            }
         }
     }
 
@@ -167,6 +175,7 @@ impl Hot {
         }
         self.queues.release(job.line);
         self.dependents.remove(id);
+        self.definitions.remove_run(id);
         if let Some(requester) = self.steps.remove(id) {
             self.settle_steps(requester);
         }

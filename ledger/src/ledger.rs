@@ -14,7 +14,6 @@ use crate::{
     array::{ArrayProgress, ArrayRecord},
     batch::Batch,
     codec::{self, Decoded},
-    command::Command,
     defect::Defect,
     hot::{Hot, nodes::HotNode},
     ids::{ChainHash, Fence, JobId, NodeId, NodeKey},
@@ -166,7 +165,7 @@ impl Ledger {
     /// Whether this job or array has not ended; of tasks, whether it started and has not ended.
     #[must_use]
     pub fn is_live(&self, job: JobId) -> bool {
-        self.hot.jobs.contains_key(&job) || self.hot.arrays.find(job).is_some()
+        self.hot.is_live(job)
     }
 
     /// The record of a job or task that runs or is being stopped.
@@ -321,65 +320,6 @@ impl<'l> NodeView<'l> {
     #[must_use]
     pub const fn stopping(&self) -> &'l BTreeMap<Fence, StopCause> {
         &self.0.stopping
-    }
-}
-
-/// The stateless half of every command's checks: what the proposer runs before it proposes (R8).
-///
-/// # Errors
-/// What apply would refuse whatever its state.
-pub fn check_stateless(command: &Command) -> Result<(), Refusal> {
-    match command {
-        Command::Submit(submit) => {
-            crate::apply::request::check_key(&submit.request)?;
-            submit.spec.check().map_err(Refusal::SpecIsInvalid)
-        }
-        Command::Cancel { request, reason, .. } => {
-            crate::apply::request::check_key(request)?;
-            crate::apply::job::check_reason(reason.as_deref())
-        }
-        Command::SubmitArray(submit) => {
-            crate::apply::request::check_key(&submit.request)?;
-            crate::apply::array::check(submit)
-        }
-        Command::PutItems(put) => crate::apply::upload::check(put),
-        Command::RequestStep(request) => crate::apply::step::check(request),
-        Command::AwaitSteps(awaited) => crate::apply::step::check_awaited(awaited),
-        Command::AnswerQuestion(given) => crate::apply::request::check_key(&given.request),
-        Command::ChangeState(change) => crate::apply::request::check_key(&change.request),
-        Command::LimitQueue { request, queue, limits } => crate::apply::limit::check(request, queue, limits),
-        Command::PauseJob { request, job, reason, .. } => {
-            crate::apply::pause::check_job(request, *job, reason.as_deref())
-        }
-        Command::PauseQueue { request, queue, reason, .. } => {
-            crate::apply::pause::check_queue(request, queue, reason.as_deref())
-        }
-        Command::Retry { request, .. } => crate::apply::request::check_key(request),
-        Command::DrainNode(drain) => {
-            crate::apply::request::check_key(&drain.request)?;
-            crate::apply::drain::check(drain)
-        }
-        Command::SetVoters { request, voters } => {
-            crate::apply::request::check_key(request)?;
-            crate::apply::cluster::check_voters(*voters)
-        }
-        Command::ExpelNode { request, reason, .. } => {
-            crate::apply::request::check_key(request)?;
-            crate::apply::job::check_reason(reason.as_deref())
-        }
-        Command::LabelNode(label) => {
-            crate::apply::request::check_key(&label.request)?;
-            crate::apply::label::check(label)
-        }
-        Command::FoundCluster(founding) => {
-            crate::apply::cluster::check_voters(founding.voters)?;
-            crate::apply::trust::check_root(&founding.root)
-        }
-        Command::StageRoot(stage) => crate::apply::trust::check_stage(stage),
-        Command::RevokeKey(revoke) => crate::apply::job::check_reason(revoke.reason.as_deref()),
-        Command::CreateToken(create) => crate::apply::token::check(create),
-        Command::RegisterNode(registration) => crate::apply::node::check(registration).map_err(Refusal::SpecIsInvalid),
-        _ => Ok(()),
     }
 }
 

@@ -4,7 +4,9 @@
 
 use quorla_api::limits as api;
 pub use quorla_api::limits::{
-    CPU_LIMIT_MILLI_MIN, FUNCTION_LABEL_PREFIX, MEMORY_LIMIT_BYTES_MIN, OPEN_FILES_LIMIT_MIN, RESERVED_LABEL_PREFIX,
+    CPU_LIMIT_MILLI_MIN, DEFINITION_NOTES_KEPT, DEFINITION_VERSIONS_KEPT, DEFINITIONS_MAX, EVENT_BYTES_MAX,
+    EVENT_READERS_MAX, FUNCTION_LABEL_PREFIX, GRAPH_EDGES_MAX, GRAPH_JOBS_MAX, MEMORY_LIMIT_BYTES_MIN,
+    OPEN_FILES_LIMIT_MIN, RESERVED_LABEL_PREFIX, SECRETS_MAX,
 };
 use serde::{Deserialize, Serialize};
 
@@ -234,6 +236,33 @@ pub const AHEAD_COUNTED_MAX: usize = 1_000;
 pub const DEPENDENTS_RELEASED_MAX: usize = 8;
 /// Jobs that all blocked jobs wait for, counted once for each of them: this index is in memory.
 pub const DEPENDENCIES_MAX: usize = 2_000_000;
+/// Bytes of all definitions, with their earlier versions. Above this, no version is added.
+pub const DEFINITIONS_BYTES_MAX: u64 = 4 * 1_024 * 1_024 * 1_024;
+/// How long the id of a delivery to a webhook is remembered (R32).
+pub const DELIVERY_WINDOW: Millis = Millis(api::DELIVERY_WINDOW_MS);
+/// Runs that one command starts. Each touches up to 12 records.
+pub const RUNS_STARTED_MAX: usize = 64;
+const _: () = assert!(EVENT_READERS_MAX <= RUNS_STARTED_MAX, "one command starts all readers of an event");
+/// Steps of a run that one command starts or stops.
+pub const RUN_ACTIONS_MAX: usize = 16;
+/// After so many records, it leaves the rest to the next command: stopping one array can touch 750 more.
+pub const RUN_RECORDS_ENOUGH: usize = 128;
+/// How long a run waits before it tries again to start a step for which the ledger had no room.
+pub const RUN_FULL_PAUSE: Millis = Millis(1_000);
+/// Pending notifications. Above this, new ones are dropped: a receiver that is down must not stop jobs.
+pub const NOTIFICATIONS_MAX: usize = 500_000;
+/// The same for one receiver, so that it leaves room for others.
+pub const NOTIFICATIONS_PER_RECEIVER_MAX: usize = 100_000;
+/// The delay after the first failed try of a notification.
+pub const NOTIFICATION_DELAY_MIN: Millis = Millis(1_000);
+/// The delay doubles up to this.
+pub const NOTIFICATION_DELAY_MAX: Millis = Millis(3_600_000);
+/// Tries of one notification. They take a little over three days.
+pub const NOTIFICATION_TRIES_MAX: u32 = 85;
+/// Tries that are kept for the history of the job.
+pub const NOTIFICATION_TRIES_KEPT: usize = 10;
+/// Bytes that are kept of the reason why a try failed.
+pub const NOTIFICATION_FAILURE_BYTES_MAX: usize = 256;
 /// Timers that one `FireTimers` fires at the most.
 pub const TIMERS_FIRED_MAX: u32 = 150;
 /// Ended jobs that one expiry command removes at the most; each has up to twenty records.
@@ -263,6 +292,10 @@ pub const ROOTS_MAX: usize = 2;
 pub const ROOT_CERTIFICATE_BYTES_MAX: usize = 4_096;
 /// Bytes of a root's wrapped key.
 pub const WRAPPED_KEY_BYTES_MAX: usize = 1_024;
+/// Bytes of the encrypted value of a secret, with nonce, tag and padding.
+pub const SEALED_SECRET_BYTES_MAX: usize = api::SECRET_BYTES_MAX + 128;
+/// Bytes of an encrypted key for secrets.
+pub const SEALED_KEY_BYTES_MAX: usize = 64;
 /// Keys that are revoked; a further one is refused.
 pub const REVOCATIONS_MAX: usize = 4_096;
 /// The longest that a certificate of a node or a client may be valid.

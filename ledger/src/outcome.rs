@@ -79,6 +79,8 @@ pub enum StartFailure {
     Limit,
     /// The node can't run it as the user that the job names.
     User,
+    /// A secret that the job names does not exist, or can't be decrypted.
+    Secret,
 }
 
 /// What an attempt used of the machine.
@@ -169,5 +171,10 @@ pub enum Failure {
     Tasks {
         /// How many.
         failed: u32,
+    },
+    /// A step of the run failed.
+    Step {
+        /// The first such step.
+        name: String,
     },
 }

@@ -154,6 +154,11 @@ pub enum JobState {
         /// Since then.
         since: Millis,
     },
+    /// Is a run of a definition, which has begun and ends with its last step. It has no attempts (R55).
+    RunningSteps {
+        /// Since then.
+        since: Millis,
+    },
 }
 
 /// An attempt's place.

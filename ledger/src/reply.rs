@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    definition::{DefinitionOutcome, DefinitionRefusal},
     ids::{ChainHash, Epoch, Fence, JobId, NodeId, RaftId, RootId},
     record::JobState,
+    secret::{SecretOutcome, SecretRefusal},
     spec::{Lack, check::SpecFault},
     units::Millis,
 };
@@ -130,6 +132,17 @@ pub enum Reply {
     StateChanged,
     /// The limits of the queue are as asked.
     QueueLimitsSet,
+    /// The answer to a command about definitions.
+    Definition(DefinitionOutcome),
+    /// The jobs are in the ledger.
+    GraphSubmitted {
+        /// Their ids, in the order of the command.
+        jobs: Vec<JobId>,
+    },
+    /// To `Secret`.
+    Secret(SecretOutcome),
+    /// The try of a notification is recorded, or was recorded before.
+    TryNoted,
 }
 
 /// A new attempt.
@@ -331,6 +344,10 @@ pub enum Refusal {
         /// That one.
         job: JobId,
     },
+    /// A command about definitions is refused.
+    Definition(DefinitionRefusal),
+    /// A refusal about secrets.
+    Secret(SecretRefusal),
 }
 
 /// Why a node cannot take a job now.

@@ -8,7 +8,7 @@ pub mod check;
 use std::{cmp::Reverse, collections::BTreeMap};
 
 pub use quorla_api::{
-    After, Backoff, Constraint, CountedResources, LabelRule, Limits, Restart, RetryPolicy, Timeouts, When,
+    After, Backoff, Constraint, CountedResources, LabelRule, Limits, Origin, Restart, RetryPolicy, Timeouts, When,
 };
 use serde::{Deserialize, Serialize};
 
@@ -61,6 +61,15 @@ pub struct JobSpec {
     /// Jobs and arrays that must end before it starts.
     #[serde(default)]
     pub after: Vec<After>,
+    /// Variables whose values are secrets, with the names of these secrets.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, String>,
+    /// The URL to which its end is posted.
+    #[serde(default)]
+    pub notify: Option<String>,
+    /// The definition that created it. Only the ledger sets this.
+    #[serde(default)]
+    pub origin: Option<Box<Origin>>,
 }
 
 /// What a job needs of a node: jobs with equal demands are interchangeable for placement.

@@ -2,9 +2,16 @@
 //!
 //! Keys are an on-disk format. Tags from `0xF0` on belong to the layer that stores the tables; a group id goes in front there.
 
+mod definitions;
+
 use crate::ids::{Fence, JobId, KeyId, NodeId, StorageId, TokenId};
 use crate::key::FunctionKey;
 use crate::units::Millis;
+
+pub use definitions::{
+    cluster_events, definition, definition_note, definition_version, delivered_at, delivery, delivery_of,
+    of_definition, run, run_plan,
+};
 
 /// The first byte of every key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,12 +83,38 @@ pub enum Table {
     KeyedCalls = b'j',
     /// [`crate::key::StateRecord`] by (queue, function, key, number).
     States = b'y',
+    /// [`crate::definition::DefinitionRecord`] by name.
+    Definitions = b'B',
+    /// [`crate::definition::VersionRecord`] by (name, version).
+    DefinitionVersions = b'v',
+    /// [`crate::definition::NoteRecord`] by (name, number).
+    DefinitionNotes = b'b',
+    /// [`crate::definition::RunRecord`] by (name, job id).
+    Runs = b'x',
+    /// A list of [`crate::run::PlannedStep`], by the id of the run.
+    RunPlans = b'p',
+    /// The job of a delivery to a webhook, by digest of (name, id of the delivery).
+    Deliveries = b'o',
+    /// Nothing, by (time, that digest): what retention walks.
+    DeliveredAt = b'c',
+    /// [`crate::definition::ClusterEventPage`] by number.
+    ClusterEvents = b'e',
+    /// [`crate::secret::SecretRecord`] by name.
+    Secrets = b'V',
+    /// The one [`crate::secret::KeyringRecord`].
+    Keyring = b'W',
+    /// [`crate::notification::PendingNotification`] by job id.
+    Notifications = b'O',
+    /// A list of [`crate::notification::NotificationTry`] by job id, once no further try follows.
+    NotificationTries = b'R',
 }
 
 /// The key of the one meta record.
 pub const META: [u8; 1] = [Table::Meta as u8];
 /// The key of the one cluster record.
 pub const CLUSTER: [u8; 1] = [Table::Cluster as u8];
+/// The key of the one keyring record.
+pub const KEYRING: [u8; 1] = [Table::Keyring as u8];
 
 impl Table {
     /// The prefix of all its keys.
@@ -244,6 +277,11 @@ pub fn revocation(key: KeyId) -> Vec<u8> {
     Table::Revocations.key(&[&key.0])
 }
 
+/// Key of a secret.
+pub fn secret(name: &str) -> Vec<u8> {
+    Table::Secrets.key(&[name.as_bytes()])
+}
+
 /// Key of a token.
 pub fn token(token: TokenId) -> Vec<u8> {
     Table::Tokens.key(&[&token.0])
@@ -309,6 +347,16 @@ pub fn state(name: FunctionKey<'_>, version: u64) -> Vec<u8> {
 fn keyed(table: Table, name: FunctionKey<'_>, rest: &[u8]) -> Vec<u8> {
     let FunctionKey { queue, function, key } = name;
     table.key(&[queue.as_bytes(), &[0], function.as_bytes(), &[0], key.as_bytes(), &[0], rest])
+}
+
+/// Key of the pending notification of a job.
+pub fn notification(job: JobId) -> Vec<u8> {
+    Table::Notifications.key(&[&job.0.to_be_bytes()])
+}
+
+/// Key of the tries of a notification that was delivered or abandoned.
+pub fn notification_tries(job: JobId) -> Vec<u8> {
+    Table::NotificationTries.key(&[&job.0.to_be_bytes()])
 }
 
 /// Key of a page of events.

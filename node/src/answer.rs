@@ -1,8 +1,10 @@
 //! Answers requests of clients. `Dispatch` has one match over all requests, whatever encoding they came in.
 //!
 //! ```text
-//! job, step, key, array, queue, node, worker, event, output, cluster, trust
+//! job, step, key, definition, array, queue, node, worker, event, output, cluster, trust, secret
 //!             one folder for each concept: its answers, and its HTTP routes in `http`
+//! hook        verifies webhooks, and starts their runs
+//! notify      posts the ends of jobs
 //! change      proposes changes of the ledger
 //! reading     reads records of the ledger from one view
 //! refuse      turns refusals into errors for clients
@@ -17,16 +19,20 @@ mod array;
 mod behind;
 mod change;
 mod cluster;
+mod definition;
 mod event;
+mod hook;
 mod job;
 mod key;
 mod node;
+mod notify;
 mod output;
 mod permission;
 mod queue;
 mod reading;
 pub mod refuse;
 mod routes;
+mod secret;
 mod step;
 mod trust;
 mod worker;
@@ -42,6 +48,7 @@ use tokio::{
 };
 
 use crate::{
+    config::NotifyConfig,
     endpoint::ClientPeer,
     front::Caller,
     gossip::Members,
@@ -92,6 +99,7 @@ pub struct Dispatch {
     room: SubmitGate,
     trust: Trust,
     copies: Arc<Copies>,
+    hook_notes: Arc<hook::RecentNotes>,
     closing: Arc<watch::Sender<bool>>,
 }
 
@@ -112,6 +120,8 @@ pub struct About {
     pub http_address: String,
     /// How long a node that falls silent keeps what it has, as this one is configured: the lease, and what clocks may differ.
     pub lease: Duration,
+    /// Where it may post notifications.
+    pub notify: NotifyConfig,
 }
 
 impl Dispatch {
@@ -144,6 +154,7 @@ impl Dispatch {
             room,
             trust,
             copies: Arc::default(),
+            hook_notes: Arc::default(),
             closing,
         }
     }
@@ -279,6 +290,9 @@ impl Dispatch {
             Request::Queues(query) => self.queues(query).await,
             Request::Queue(request) => self.answer_queue(principal, request).await,
             Request::Step(request) => self.answer_step(caller, request).await,
+            Request::Definition(request) => Box::pin(self.answer_definition(caller, request)).await,
+            Request::SubmitGraph(graph) => self.submit_graph(principal, graph).await,
+            Request::Secret(request) => Box::pin(self.answer_secret(principal, request)).await,
             Request::Key(request) => self.answer_key(principal, request).await,
             Request::Worker(WorkerRequest::Write(asked)) => self.write_output(principal, asked).await,
             Request::NodeInfo(query) => self.node_info(query).await,

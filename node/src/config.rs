@@ -5,6 +5,7 @@
 //! default stand in `config/keys.rs`; this module opens no socket and creates no directory.
 
 mod keys;
+mod notify;
 mod problem;
 mod shown;
 mod sources;
@@ -20,6 +21,7 @@ use crate::http::TlsFiles;
 use crate::identity::KeyFiles;
 
 pub use keys::{KEYS, Key};
+pub use notify::NotifyConfig;
 pub use problem::{Origin, Problem, ProblemCode, Problems};
 
 /// Where configuration comes from, weakest first: file, environment, flags.
@@ -73,6 +75,8 @@ pub struct Config {
     pub retention: RetentionConfig,
     /// `[backup]`
     pub backup: BackupConfig,
+    /// `[notify]`
+    pub notify: NotifyConfig,
     /// `[metrics]`
     pub metrics: MetricsConfig,
     /// `[log]`

@@ -48,7 +48,9 @@ pub use clients::{ClientConnection, ClientStreamError, ReplyWriter, RequestReade
 pub use entry::{Brings, ClientPeer, Entrant, Secret, Shown};
 pub use error::{DialError, EndpointError};
 pub use refusal::Refusal;
-pub use routes::{GOSSIP_CHANNEL, GossipMessage, LINK_CHANNEL, NodeStream, RELAY_CHANNEL, RawStream, Routes};
+pub use routes::{
+    GOSSIP_CHANNEL, GossipMessage, HOOK_CHANNEL, LINK_CHANNEL, NodeStream, RELAY_CHANNEL, RawStream, Routes,
+};
 
 /// Handshakes in progress at once; more are refused.
 const HANDSHAKES_MAX: usize = 256;

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::endpoint::{ClientPeer, Entrant, Refusal};
+use crate::hook::{self, HookOutcome, HookRequest};
 
 /// How long a request is repeated that an election, or the death of a leader, leaves without an answer.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -49,6 +50,12 @@ pub trait Behind: Send + Sync {
 
     /// The answer to one request.
     async fn answer(&self, caller: &Caller, request: Request) -> Response;
+
+    /// Verifies a webhook, and starts its run.
+    ///
+    /// # Errors
+    /// Why the cluster refuses it, or gives no answer.
+    async fn deliver(&self, request: &HookRequest) -> Result<HookOutcome, ErrorBody>;
 }
 
 /// See the module. Clones share it.
@@ -106,9 +113,22 @@ impl Front {
     /// What it refuses, or why there is no answer.
     pub async fn ask(&self, caller: &Caller, request: Request) -> Result<Reply, ErrorBody> {
         // What waits may have done so for long before it breaks off: then patience only begins.
-        let mut until = request.wait_ms().is_none().then(|| Instant::now() + PATIENCE);
+        let until = request.wait_ms().is_none().then(|| Instant::now() + PATIENCE);
+        self.repeat(until, || self.ask_once(caller, request.clone())).await
+    }
+
+    /// Delivers a webhook. Waits for an election to end, because some senders never retry.
+    pub(crate) async fn deliver(&self, request: &HookRequest) -> Result<HookOutcome, ErrorBody> {
+        let once = || async { self.behind(hook::ATTEMPT)?.deliver(request).await };
+        self.repeat(Some(Instant::now() + PATIENCE), once).await
+    }
+
+    async fn repeat<T, F>(&self, mut until: Option<Instant>, once: impl Fn() -> F) -> Result<T, ErrorBody>
+    where
+        F: Future<Output = Result<T, ErrorBody>>,
+    {
         loop {
-            let answer = self.ask_once(caller, request.clone()).await;
+            let answer = once().await;
             let may_pass = answer.as_ref().is_err_and(|error| passes(error.code));
             let until = *until.get_or_insert_with(|| Instant::now() + PATIENCE);
             if !may_pass || self.is_closing() || Instant::now() >= until {
@@ -118,8 +138,7 @@ impl Front {
         }
     }
 
-    async fn ask_once(&self, caller: &Caller, request: Request) -> Result<Reply, ErrorBody> {
-        let attempt = request.describe();
+    fn behind(&self, attempt: &str) -> Result<&dyn Behind, ErrorBody> {
         let behind = self.shared.behind.get().ok_or_else(|| {
             ErrorBody::new(ErrorCode::NoQuorum, format!("{attempt}: this node is starting"))
                 .retry_after_ms(STARTS_WITHIN_MS)
@@ -127,6 +146,12 @@ impl Front {
         if self.is_closing() {
             return Err(stopping(attempt));
         }
+        Ok(&**behind)
+    }
+
+    async fn ask_once(&self, caller: &Caller, request: Request) -> Result<Reply, ErrorBody> {
+        let attempt = request.describe();
+        let behind = self.behind(attempt)?;
         if !behind.lets_stay(&caller.peer) {
             return Err(ErrorBody::new(ErrorCode::Denied, format!("{attempt}: the token was revoked, or has expired")));
         }

@@ -9,6 +9,7 @@
 //!   input, output, live, problem                                   what handlers take and give
 //!   document, wording, page                                        OpenAPI, for programs and for people
 //! api          the router of the API
+//! hook         webhooks, which have a signature instead of a token
 //! ```
 //!
 //! The routes of the API are in `answer`, with the concepts that they are about. This module knows none of them.
@@ -22,6 +23,7 @@ pub(crate) mod bounds;
 mod certificate;
 pub(crate) mod document;
 mod entry;
+mod hook;
 pub(crate) mod input;
 pub(crate) mod live;
 pub(crate) mod output;
@@ -69,7 +71,8 @@ pub(crate) fn routes(operators: Operators, gateway: Gateway, nouns: fn() -> Vec<
     let open = Router::new()
         .route("/", get(|| async { Redirect::to(document::PATHS[0]) }))
         .route("/healthz", get(health))
-        .route("/readyz", get(ready).with_state(readiness));
+        .route("/readyz", get(ready).with_state(readiness))
+        .merge(hook::router(&gateway));
     let metrics = Router::new().route(&metrics_path, get(move || async move { render(&metrics) }));
     let (open, guarded) = match is_public {
         true => (open, api::router(nouns).merge(metrics)),

@@ -16,6 +16,7 @@
 //! remote   nodes that hold no ledger and only work
 //! trust    certificates renew, roots rotate, tokens let in, revoked keys stay out
 //! abilities  what limits this node can enforce, as labels
+//! hook     incoming webhooks and their signatures
 //! front    who a token belongs to, and who answers requests that come over HTTP
 //! http     /healthz /readyz /metrics, and what all routes of the HTTP API share
 //! answer   the answers to all requests of clients, and the HTTP routes: one folder for each concept
@@ -39,6 +40,7 @@ pub mod frames;
 pub mod front;
 pub mod gossip;
 pub mod guard;
+pub mod hook;
 pub mod http;
 pub mod identity;
 pub mod link;

@@ -9,6 +9,7 @@ mod jobs;
 mod network;
 mod queues;
 mod trust;
+mod webhooks;
 
 use std::{
     fs,
@@ -27,6 +28,7 @@ pub use jobs::{job_ended, jobs_submitted, tasks_closed};
 pub use network::{Carried, Losses, count_packets, record_round_trip, set_connections_open};
 pub use queues::{QUEUES_NAMED_MAX, QueueTotals};
 pub use trust::{count_renewal, set_certificate};
+pub use webhooks::{count_hook, count_notification_try, set_pending_notifications};
 
 const RAFT_TERM: &str = "quorla_raft_term";
 const RAFT_STATE: &str = "quorla_raft_state";
@@ -140,6 +142,7 @@ impl Metrics {
         network::describe();
         trust::describe();
         backup::describe();
+        webhooks::describe();
         group::describe();
         quorla_consensus::metrics::describe();
         quorla_actors::metrics::describe();

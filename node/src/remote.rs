@@ -13,6 +13,7 @@
 //! behind it: nothing that runs on the node notices.
 
 mod channel;
+pub(crate) mod hook;
 mod listen;
 mod question;
 mod relay;

@@ -100,13 +100,14 @@ impl Node {
         let (source, replica, group) = network.source(&joined);
         let store = parts::output_store(&config).await?;
         let jobs = network.job_tokens(&config)?;
-        let kind = Processes::new(Arc::clone(&processes), Arc::clone(&store), Arc::new(jobs.clone()));
+        let trust = network.trust(&config, &source, jobs.clone());
+        let kind = Processes::new(Arc::clone(&processes), Arc::clone(&store), Arc::new(jobs), Arc::new(trust.clone()));
         let ground = Ground { replica, group, kind: Arc::new(kind) };
         let settings = parts::actor_settings(&config, &network.own, processes.abilities(), &guard);
         let actors =
             Actors::start(settings, ground).await.map_err(|error| NodeError::Actors { reason: error.to_string() })?;
         let output = Output::new(network.own.key, GROUP.0, Arc::clone(&store), network.transport.clone());
-        let base = Arc::new(Base::new(config, network, source, (output, actors.workers(), jobs), gates));
+        let base = Arc::new(Base::new(config, network, source, (output, actors.workers(), trust), gates));
         match joined {
             Joined::Member(storage, consensus) => drop(base.hold(storage, consensus)),
             Joined::Worker(directory) => base.spawn(taking::take_up_when_wanted(Arc::clone(&base), directory)),

@@ -10,6 +10,7 @@
 //! rotation  the next step of a rotation (pure), and the leader that takes it
 //! tokens    who enters with one, and until when clients may stay
 //! jobs      the tokens of the jobs that run on this node
+//! secrets   encrypts and decrypts secrets, with keys derived from the wrapping keys
 //! ```
 //!
 //! Every part is level-triggered: it looks at the ledger as it is, so a missed doorbell, a restart or another leader costs a
@@ -25,6 +26,7 @@ mod follow;
 mod jobs;
 mod renewal;
 mod rotation;
+mod secrets;
 mod signer;
 mod tokens;
 
@@ -46,6 +48,7 @@ pub use error::TrustError;
 pub use jobs::JobTokens;
 pub use renewal::Due;
 pub use rotation::{Seen, Waiting};
+pub use secrets::{SealedSecret, SecretError, SecretStore};
 pub use signer::{Signed, Subject};
 
 #[cfg(test)]

@@ -5,9 +5,10 @@ use quorla_actors::output::Stream;
 use quorla_client::codec::GROWTH;
 use quorla_client::growth::Sample;
 use quorla_client::{
-    AttemptView, Call, CallEnd, CountedResources, ErrorCode, JobId, JobRequest, JobSummary, JobView, OutputPage,
-    OutputPlace, QueueRequest, QueueView, ReadLevel, Reply, Request, Restart,
+    AttemptView, Call, CallEnd, CountedResources, ErrorCode, JobHistory, JobId, JobRequest, JobSummary, JobView,
+    OutputPage, OutputPlace, QueueRequest, QueueView, ReadLevel, Reply, Request, Restart,
 };
+use quorla_ledger::array::{ArrayProgress, ArrayRecord};
 use quorla_ledger::command::{self, Command};
 use quorla_ledger::extract::Extract;
 use quorla_ledger::ids::{Fence, NodeId, Principal};
@@ -65,9 +66,11 @@ fn steps() -> Vec<Box<dyn Sample>> {
         "priority": 50, "submitted_ms": 1, "attempts": 0, "paused": false, "phase": "waiting"}"#;
     let (view, summary): (JobView, JobSummary) =
         (serde_json::from_str(waiting_job).unwrap(), serde_json::from_str(summary).unwrap());
+    let notification = serde_json::from_str(r#"{"state": "dropped", "tries": []}"#).unwrap();
     let requester = Requester { job: JobId::from_parts(1, 1), fence: Fence(1) };
     vec![
         Box::new(convert::spec(JobRequest { restart: Restart::Never, ..job() })),
+        Box::new(JobHistory { job: view.clone(), events: vec![], incomplete: false, notification }),
         Box::new(view),
         Box::new(summary),
         Box::new(kept::<JobRecord>("JobWaiting ")),
@@ -77,11 +80,12 @@ fn steps() -> Vec<Box<dyn Sample>> {
         Box::new(Refusal::AfterIsUnknown { job: JobId::from_parts(1, 1) }),
         Box::new(Rejection::OtherFiles),
         Box::new(StopCause::Wait),
+        Box::new(quorla_ledger::outcome::StartFailure::Secret),
         Box::new(quorla_ledger::reply::Reply::StepsAwaited),
     ]
 }
 
-/// What came with keys, states, limits of queues and live output.
+/// What came with keys, states, limits of queues, live output and definitions.
 fn keys() -> Vec<Box<dyn Sample>> {
     let (call, end) = (
         r#"{"job": "04hmasw9nf6yy093-01hf7yat00", "fence": 1, "attempt": 1, "function": "chat", "input": "1", "key": "ann"}"#,
@@ -103,12 +107,18 @@ fn keys() -> Vec<Box<dyn Sample>> {
         Box::new(SpecFault::AfterIsInvalid),
         Box::new(ToLeader::Started { fences: vec![Fence(1)] }),
         Box::new(Stream::Restart),
+        Box::new(kept::<JobRecord>("JobFailedByStep ")),
+        Box::new(kept::<ArrayProgress>("ProgressBlocked ")),
+        Box::new(kept::<ArrayRecord>("ArrayOfRun ")),
     ]
 }
 
 /// A record, from the bytes that the ledger's own tests keep.
 fn kept<T: serde::de::DeserializeOwned>(name: &str) -> T {
-    let kept = include_str!("../../ledger/tests/ledger/golden/records_v1.hex");
+    let kept = concat!(
+        include_str!("../../ledger/tests/ledger/golden/records_v1.hex"),
+        include_str!("../../ledger/tests/ledger/golden/arrays_v1.hex")
+    );
     let digits = kept.lines().find_map(|line| line.strip_prefix(name)).unwrap();
     let pairs = digits.as_bytes().chunks(2).map(|pair| std::str::from_utf8(pair).unwrap());
     let bytes: Vec<u8> = pairs.map(|pair| u8::from_str_radix(pair, 16).unwrap()).collect();

@@ -71,6 +71,23 @@ const FLOORS: &[(&str, u64)] = &[
     ("queue limited", 300),
     ("call submitted", 500),
     ("unknown outcome settled", 20),
+    ("array after others", 60),
+    ("graph accepted", 80),
+    ("definition resumed", 10),
+    ("delivery repeated", 60),
+    ("due time skipped", 250),
+    ("event dropped", 4),
+    ("run for a delivery", 150),
+    ("run for a due time", 600),
+    ("run for a failed job", 400),
+    ("run for a lost node", 30),
+    ("run for an event", 200),
+    ("run with steps cancelled", 150),
+    ("run with steps changed while paused", 150),
+    ("run with steps failed", 200),
+    ("run with steps retried", 100),
+    ("run with steps succeeded", 250),
+    ("run with steps timed out", 70),
 ];
 
 /// A seed that failed, and how.

@@ -2,6 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use quorla_client::{Cause, Noted};
+use quorla_ledger::{Reply, command::DefinitionCommand, record::JobState};
+
+use super::{
+    invariants::Committed,
+    workload::definitions::{ON_FAILURE, ON_LOSS},
+};
+
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Census {
@@ -11,6 +19,50 @@ pub(super) struct Census {
 impl Census {
     pub(super) fn count(&mut self, what: &'static str) {
         *self.counts.entry(what).or_default() += 1;
+    }
+
+    /// Counts what an entry did with definitions, runs and graphs.
+    pub(super) fn count_definitions(&mut self, committed: &Committed) {
+        for (_, origin) in committed.new_runs() {
+            self.count(match (&origin.cause, origin.definition.as_str()) {
+                (Cause::Manual, _) => "run by hand",
+                (Cause::Schedule { .. }, _) => "run for a due time",
+                (Cause::Hook { .. }, _) => "run for a delivery",
+                (Cause::Event(_), ON_FAILURE) => "run for a failed job",
+                (Cause::Event(_), ON_LOSS) => "run for a lost node",
+                (Cause::Event(_), _) => "run for an event",
+            });
+        }
+        for record in committed.jobs.iter().filter(|record| record.run().is_some()) {
+            self.count(match record.state {
+                _ if record.retry_of.is_some() && record.state.is_ended() => "run with steps retried",
+                JobState::Succeeded { .. } => "run with steps succeeded",
+                JobState::Failed { .. } => "run with steps failed",
+                JobState::Cancelled { .. } => "run with steps cancelled",
+                JobState::DeadlineExceeded { .. } => "run with steps timed out",
+                _ if record.paused.is_some() => "run with steps changed while paused",
+                _ => continue,
+            });
+        }
+        for (_, note) in &committed.notes {
+            self.count(match note.what {
+                Noted::Skipped { .. } => "due time skipped",
+                Noted::Dropped(_) => "event dropped",
+                Noted::Resumed => "definition resumed",
+                _ => continue,
+            });
+        }
+        for done in &committed.definition_commands {
+            if let (DefinitionCommand::Deliver(_), Reply::Submitted { job }) = done
+                && !committed.specs.contains_key(job)
+            {
+                self.count("delivery repeated");
+            }
+        }
+        let graphs = committed.done.iter().filter(|(_, reply)| matches!(reply, Reply::GraphSubmitted { .. }));
+        graphs.for_each(|_| self.count("graph accepted"));
+        let arrays = committed.specs.iter().filter(|(job, spec)| job.is_array() && !spec.after.is_empty());
+        arrays.for_each(|_| self.count("array after others"));
     }
 
     pub(super) fn of(&self, what: &str) -> u64 {

@@ -1,24 +1,32 @@
 //! The invariants as observers of one stream of facts: what clients were told, what processes really did, what replicas
 //! applied. One file for each; none of them asks the code under test whether it is right.
 
-use std::fmt;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use quorla_actors::planning::retention::Retention;
 use quorla_ledger::{
     Batch, Command, Defect, Refusal, Reply,
+    array::ArrayProgress,
     codec::{self, Decoded},
+    command::{DefinitionCommand, Publish},
+    definition::{NoteRecord, Origin},
     event::{Event, EventPage},
     ids::{Fence, JobId},
     key::StateRecord,
     ledger::Applied,
     memory::MemoryTables,
     outcome::Exit,
-    record::{JobRecord, NodeRecord, Stored},
-    tables::Table,
+    record::{JobRecord, JobState, NodeRecord, Stored},
+    spec::{JobSpec, When},
+    tables::{self, Table},
     units::Millis,
 };
 
 use super::{
+    census::Census,
     faults::Relief,
     messages::{ClientRequest, Site},
     replica::Replica,
@@ -35,9 +43,12 @@ mod i07_no_over_allocation;
 mod i08_caps_are_kept;
 mod i08_queue_limits_are_kept;
 mod i09_rates_are_kept;
+mod i10_steps_follow_their_plan;
 mod i10_what_is_waited_for_has_ended;
 mod i11_keys_take_turns;
 mod i11_states_follow_success;
+mod i12_one_run_per_due_time;
+mod i12_one_run_per_event;
 mod i13_replicas_agree;
 mod i14_events_are_dense;
 mod i16_every_job_ends;
@@ -113,6 +124,13 @@ pub(super) struct Committed {
     pub(super) nodes: Vec<NodeRecord>,
     /// States of functions that it recorded.
     pub(super) states: Vec<StateRecord>,
+    /// The jobs and arrays that it accepted.
+    pub(super) specs: BTreeMap<JobId, JobSpec>,
+    pub(super) ended_arrays: Vec<ArrayProgress>,
+    /// Notes that it wrote or extended, with the names of their definitions.
+    pub(super) notes: Vec<(String, NoteRecord)>,
+    /// Commands about definitions that were not refused. Repetitions of a change or of an event are left out.
+    pub(super) definition_commands: Vec<(DefinitionCommand, Reply)>,
 }
 
 /// What a client was told in the end.
@@ -167,6 +185,8 @@ trait Invariant: fmt::Debug {
 pub(super) struct Bench {
     invariants: Vec<Box<dyn Invariant>>,
     index_committed: u64,
+    /// Requests about definitions that are done.
+    requests: BTreeSet<JobId>,
 }
 
 impl Bench {
@@ -183,9 +203,12 @@ impl Bench {
             Box::<i08_caps_are_kept::CapsAreKept>::default(),
             Box::<i08_queue_limits_are_kept::QueueLimitsAreKept>::default(),
             Box::<i09_rates_are_kept::RatesAreKept>::default(),
+            Box::<i10_steps_follow_their_plan::StepsFollowTheirPlan>::default(),
             Box::<i10_what_is_waited_for_has_ended::WhatIsWaitedForHasEnded>::default(),
             Box::<i11_keys_take_turns::KeysTakeTurns>::default(),
             Box::<i11_states_follow_success::StatesFollowSuccess>::default(),
+            Box::<i12_one_run_per_due_time::OneRunPerDueTime>::default(),
+            Box::<i12_one_run_per_event::OneRunPerEvent>::default(),
             Box::new(i13_replicas_agree::ReplicasAgree::new(defect)),
             Box::<i14_events_are_dense::EventsAreDense>::default(),
             Box::<i16_every_job_ends::EveryJobEnds>::default(),
@@ -198,15 +221,23 @@ impl Bench {
             Box::new(r24_what_ended_is_bounded::WhatEndedIsBounded::new(retention)),
             Box::<r42_never_runs_twice::NeverRunsTwice>::default(),
         ];
-        Self { invariants, index_committed: 0 }
+        Self { invariants, index_committed: 0, requests: BTreeSet::new() }
     }
 
-    pub(super) fn hear(&mut self, fact: &Fact<'_>) -> Result<(), Violation> {
+    pub(super) fn hear(&mut self, fact: &Fact<'_>, census: &mut Census) -> Result<(), Violation> {
         if let Fact::Applied { index, payload, applied, .. } = fact
             && *index > self.index_committed
         {
             self.index_committed = *index;
-            self.pass_on(&Fact::Committed(&Committed::read(payload, applied)))?;
+            let mut committed = Committed::read(payload, applied);
+            committed.definition_commands.retain(|(command, _)| match command {
+                DefinitionCommand::Apply { request, .. }
+                | DefinitionCommand::Change { request, .. }
+                | DefinitionCommand::Publish(Publish { request, .. }) => self.requests.insert(request.id),
+                _ => true,
+            });
+            census.count_definitions(&committed);
+            self.pass_on(&Fact::Committed(&committed))?;
         }
         self.pass_on(fact)
     }
@@ -226,7 +257,7 @@ impl Committed {
             Decoded::Command(command) => *command,
             other => panic!("a proposer encodes commands: {other:?}"),
         });
-        let done = commands.zip(applied.replies.iter().cloned()).collect();
+        let done: Vec<(Command, Reply)> = commands.zip(applied.replies.iter().cloned()).collect();
         let stored = |table: Table| {
             let in_table = move |key: &[u8]| key.starts_with(&table.prefix());
             applied.changes.iter().filter(move |(key, _)| in_table(key)).filter_map(|(_, value)| value.as_deref())
@@ -235,7 +266,58 @@ impl Committed {
         let jobs = stored(Table::Live).chain(stored(Table::Ended)).map(read).collect();
         let nodes = stored(Table::Nodes).map(read).collect();
         let states = stored(Table::States).map(read).collect();
-        Self { done, page, event_next: applied.event_next, jobs, nodes, states }
+        let ended_arrays = stored(Table::EndedArrays).map(read).collect();
+        let keyed = |table: Table| {
+            applied
+                .changes
+                .iter()
+                .filter_map(move |(key, value)| key.starts_with(&table.prefix()).then_some((key, value.as_deref()?)))
+        };
+        let id = |key: &[u8]| tables::job_of_spec(key).expect("the key has an id");
+        let specs = keyed(Table::Specs).map(|(key, value)| (id(key), read(value))).collect();
+        let name = |key: &[u8]| key[1..].iter().take_while(|byte| **byte != 0).map(|byte| char::from(*byte)).collect();
+        let notes = keyed(Table::DefinitionNotes).map(|(key, value)| (name(key), read(value))).collect();
+        let definition_commands = done.iter().filter_map(|done| match done {
+            (_, Reply::Refused(_)) => None,
+            (Command::Definition(command), reply) => Some(((**command).clone(), reply.clone())),
+            _ => None,
+        });
+        let definition_commands = definition_commands.collect();
+        Self {
+            done,
+            page,
+            event_next: applied.event_next,
+            jobs,
+            nodes,
+            states,
+            specs,
+            ended_arrays,
+            notes,
+            definition_commands,
+        }
+    }
+
+    /// The runs of definitions that it accepted, without retries.
+    pub(super) fn new_runs(&self) -> impl Iterator<Item = (&JobRecord, &Origin)> {
+        let new = self.jobs.iter().filter(|record| self.specs.contains_key(&record.id) && record.retry_of.is_none());
+        new.filter_map(|record| Some((record, record.origin().filter(|origin| origin.run.is_none())?)))
+    }
+
+    /// How a job or an array has ended in this entry. `End` means that it was cancelled or skipped.
+    fn end_of(&self, job: JobId) -> Option<When> {
+        if let Some(ArrayProgress { counts, .. }) = self.ended_arrays.iter().find(|array| array.id == job) {
+            return Some(match (counts.failed + counts.deadline_exceeded, counts.cancelled) {
+                (0, 0) => When::Success,
+                (0, _) => When::End,
+                _ => When::Failure,
+            });
+        }
+        match self.jobs.iter().find(|record| record.id == job)?.state {
+            JobState::Succeeded { .. } => Some(When::Success),
+            JobState::Failed { .. } | JobState::DeadlineExceeded { .. } => Some(When::Failure),
+            JobState::Cancelled { .. } => Some(When::End),
+            _ => None,
+        }
     }
 
     fn replies(&self) -> Vec<&Reply> {

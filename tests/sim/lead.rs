@@ -112,6 +112,7 @@ impl World {
         while lead.planner.goes_on() {
             proposals.extend(lead.planner.plan(ledger, now, boot));
         }
+        proposals.extend(lead.planner.fire_schedules(&node.replica.tables, now));
         if lead.planner.retention_is_due(now) {
             proposals.extend(lead.planner.retain(ledger.meta(), &node.replica.tables, now));
         }

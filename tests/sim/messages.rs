@@ -4,7 +4,7 @@ use quorla_actors::messages::{ToAgent, ToLeader};
 use quorla_client::QueueLimits;
 use quorla_ledger::{
     Command, Reply,
-    command::{DrainOrder, RegisterNode, Request, Tasks},
+    command::{DefinitionCommand, DrainOrder, GraphSpec, RegisterNode, Request, Tasks},
     ids::{BootId, JobId, NodeId},
     reply::Refusal,
     spec::JobSpec,
@@ -93,6 +93,15 @@ pub(super) enum ClientRequest {
         queue: String,
         limits: QueueLimits,
     },
+    SubmitGraph {
+        request: Request,
+        jobs: Vec<GraphSpec>,
+    },
+    /// The node that proposes the command fills in its seed and its first due time.
+    Definition {
+        request: Request,
+        command: Box<DefinitionCommand>,
+    },
     /// A linearizable look at a job.
     Read {
         job: JobId,
@@ -108,7 +117,17 @@ pub(super) enum Held {
 
 impl ClientRequest {
     pub(super) const fn adds_work(&self) -> bool {
-        matches!(self, Self::Submit { .. } | Self::SubmitArray { .. } | Self::PutItems { .. } | Self::Retry { .. })
+        if let Self::Definition { command, .. } = self {
+            return command.adds_work();
+        }
+        matches!(
+            self,
+            Self::Submit { .. }
+                | Self::SubmitGraph { .. }
+                | Self::SubmitArray { .. }
+                | Self::PutItems { .. }
+                | Self::Retry { .. }
+        )
     }
 
     pub(super) const fn mutating(&self) -> Option<&Request> {
@@ -120,6 +139,8 @@ impl ClientRequest {
             | Self::Retry { request, .. }
             | Self::Drain { request, .. }
             | Self::Pause { request, .. }
+            | Self::SubmitGraph { request, .. }
+            | Self::Definition { request, .. }
             | Self::Limit { request, .. } => Some(request),
             Self::Read { .. } => None,
         }

@@ -108,6 +108,16 @@ fn a_state_that_is_kept_with_a_cancelled_call_is_caught() {
 }
 
 #[test]
+fn a_due_time_that_is_not_checked_is_caught() {
+    must_be_caught(Defect::DueTimeUnchecked, "I12", 500);
+}
+
+#[test]
+fn a_delivery_that_is_forgotten_is_caught() {
+    must_be_caught(Defect::DeliveryForgotten, "I12", 200);
+}
+
+#[test]
 fn a_job_that_must_not_run_twice_and_does_is_caught() {
     must_be_caught(Defect::NeverRunsAgain, "R42", 500);
 }

@@ -1,11 +1,18 @@
 //! The client plane of a node: requests become commands where the node leads, and are passed on or sent away elsewhere.
 
+use quorla_actors::calendar::Calendar;
 use quorla_ledger::{
-    Command, Records, Refusal, array,
-    command::{DrainNode, PutItems, Submit, SubmitArray},
+    Command, Records, Refusal, array, codec,
+    command::{
+        DefinitionCommand, Delivery, DrainNode, FirstDue, Publish, PutItems, RetryFrom, Submit, SubmitArray,
+        SubmitGraph,
+    },
+    definition::{DefinitionRecord, Schedule},
     ids::{JobId, NodeKey},
     memory::MemoryTables,
+    record::Stored,
     tables,
+    units::Millis,
 };
 
 use super::{
@@ -50,7 +57,7 @@ impl World {
             self.census.count("request refused for want of disk");
             return self.answer(site, caller, call, Answer::Refused(Refusal::DiskIsLow));
         }
-        let command = self.command(request);
+        let command = self.command(site, request);
         if self.propose(site, &command, Waiter::Caller { caller, call }).is_err() {
             self.answer(site, caller, call, Answer::NoQuorum);
         }
@@ -76,7 +83,7 @@ impl World {
     }
 
     /// The command for a request; the proposer adds its random bits (R10).
-    fn command(&mut self, request: ClientRequest) -> Command {
+    fn command(&mut self, site: Site, request: ClientRequest) -> Command {
         let seed = self.dice.bits();
         match request {
             ClientRequest::Submit { request, spec } => Command::Submit(Submit { request, spec: *spec, seed }),
@@ -96,8 +103,33 @@ impl World {
                 Command::PauseQueue { request, queue, paused, reason: None }
             }
             ClientRequest::Limit { request, queue, limits } => Command::LimitQueue { request, queue, limits },
+            ClientRequest::SubmitGraph { request, jobs } => Command::SubmitGraph(SubmitGraph { request, jobs, seed }),
+            ClientRequest::Definition { command, .. } => self.completed(site, *command, seed).into(),
             ClientRequest::Read { .. } => unreachable!("a read is no command"),
         }
+    }
+
+    fn completed(&self, site: Site, mut command: DefinitionCommand, bits: u64) -> DefinitionCommand {
+        let first = |schedule: &Schedule| {
+            let calendar = Calendar::new(schedule).expect("clients send valid schedules");
+            FirstDue { schedule: schedule.clone(), at: calendar.next_after(self.ledger_time().0).map(Millis) }
+        };
+        match &mut command {
+            DefinitionCommand::Apply { template, first_due, .. } => {
+                *first_due = template.definition.on.as_ref().and_then(|on| on.schedule()).map(first);
+            }
+            DefinitionCommand::Change { name, first_due, .. } => {
+                let bytes = self.node(site).and_then(|node| node.replica.tables.read(&tables::definition(name)));
+                let record = bytes.and_then(|bytes| codec::decode::<Stored<DefinitionRecord>>(&bytes));
+                *first_due = record.and_then(|Stored::V1(record)| record.schedule().map(first));
+            }
+            DefinitionCommand::Start { seed, .. }
+            | DefinitionCommand::Retry(RetryFrom { seed, .. })
+            | DefinitionCommand::Publish(Publish { seed, .. })
+            | DefinitionCommand::Deliver(Delivery { seed, .. }) => *seed = bits,
+            other => unreachable!("clients don't send {other:?}"),
+        }
+        command
     }
 
     fn begin_read(&mut self, site: Site, caller: Caller, call: u64, job: JobId) {

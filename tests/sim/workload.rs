@@ -18,6 +18,8 @@ use quorla_ledger::{
 
 use super::{dice::Dice, messages::Site};
 
+pub(super) mod definitions;
+
 /// What every node has.
 pub(super) fn capacity() -> Resources {
     Resources { cpu: MilliCpu(4_000), memory: Bytes(1 << 30), slots: 4, ..Resources::default() }
@@ -60,7 +62,7 @@ impl Behaviour {
     /// The behaviour that a command line asks for, or the input of a call.
     pub(super) fn read(work: &Work) -> Self {
         let input = String::from_utf8_lossy(&work.stdin);
-        let given: Vec<&str> = match work.stdin.is_empty() {
+        let given: Vec<&str> = match work.command.len() > 1 {
             true => work.command.iter().map(String::as_str).collect(),
             false => input.split(' ').collect(),
         };
@@ -207,6 +209,9 @@ fn plain_spec(dice: &mut Dice, now: Millis) -> JobSpec {
         restart: Restart::OnFailure,
         key: None,
         after: Vec::new(),
+        secrets: BTreeMap::new(),
+        notify: None,
+        origin: None,
     }
 }
 

@@ -25,6 +25,8 @@ use super::{
 /// After the last fault everything must have ended within this time.
 const CALM_LASTS_AT_MOST: Millis = Millis(240_000);
 const LOOK_EVERY_MS: u64 = 1_000;
+/// One of so many worlds has a client that uses definitions. These worlds take longer.
+const DEFINITIONS_EVERY: u64 = 4;
 
 /// See the module.
 #[derive(Debug)]
@@ -88,7 +90,10 @@ impl World {
             let wishes = Wishes::new(dice.between(3, 12), dice.between(0, 13), limits);
             Program::new(Caller(number), wishes, Site(dice.index(size)))
         });
-        let callers = callers.collect();
+        let mut callers: Vec<Program> = callers.collect();
+        if seed % DEFINITIONS_EVERY == 1 {
+            callers.push(Program::new(Caller(callers.len()), Wishes::with_definitions(&mut dice), Site(0)));
+        }
         let fault_pause_ms = dice.between(800, 6_000);
         let retention = workload::retention(&mut dice);
         Self {
@@ -227,6 +232,9 @@ impl World {
             if node.replica.ledger.live_jobs() > 0 {
                 return format!("{} jobs have not ended", node.replica.ledger.live_jobs());
             }
+            if node.replica.ledger.cluster_event_pages() > 0 {
+                return "events of the cluster are not delivered".to_owned();
+            }
             if !node.agent.is_at_rest() {
                 return format!("an agent is not at rest: {:?}", node.agent);
             }
@@ -249,7 +257,7 @@ impl World {
     pub(super) fn tell(&mut self, fact: &Fact<'_>) {
         if self.violation.is_none() {
             let since_ms = self.agenda.now().since(BEGINNING).0;
-            self.violation = self.bench.hear(fact).err();
+            self.violation = self.bench.hear(fact, &mut self.census).err();
             if self.aloud
                 && let Some(words) = fact.in_words()
             {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use quorla_client::Profile;
+use quorla_client::{JobId, Profile};
 use tokio::process::Command;
 
 use crate::binary;
@@ -15,6 +15,38 @@ const PROFILE: &str = "trial";
 pub struct Shell {
     state: tempfile::TempDir,
     program: PathBuf,
+}
+
+/// What a command has printed.
+#[derive(Debug)]
+pub struct Printed {
+    /// Its standard output.
+    pub stdout: String,
+    /// Its standard error.
+    pub stderr: String,
+}
+
+impl Printed {
+    /// The ids on standard output.
+    ///
+    /// # Panics
+    /// If a line is something else.
+    #[must_use]
+    pub fn ids(&self) -> Vec<JobId> {
+        self.stdout.lines().map(|line| line.parse().expect("each line is an id")).collect()
+    }
+
+    /// Checks that each of these texts is in one of the two streams.
+    ///
+    /// # Panics
+    /// If one is missing.
+    #[track_caller]
+    pub fn has(&self, texts: &[&str]) {
+        let Self { stdout, stderr } = self;
+        for text in texts {
+            assert!(stdout.contains(text) || stderr.contains(text), "{text:?} is not in:\n{stdout}\n{stderr}");
+        }
+    }
 }
 
 impl Shell {
@@ -62,6 +94,17 @@ impl Shell {
     #[must_use]
     pub fn with_program(self, program: &Path) -> Self {
         Self { program: program.to_owned(), ..self }
+    }
+
+    /// Runs a command that must end with this exit code.
+    ///
+    /// # Panics
+    /// If it ends with another one.
+    pub async fn exits(&self, code: i32, arguments: &[&str]) -> Printed {
+        let output = self.run(arguments).output().await.expect("the program starts");
+        let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        assert_eq!(output.status.code(), Some(code), "{arguments:?}:\n{stdout}\n{stderr}");
+        Printed { stdout, stderr }
     }
 
     /// `quorla` with these arguments, its output captured, its input as the caller sets it.

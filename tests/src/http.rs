@@ -1,4 +1,4 @@
-//! Plain GETs at a node's HTTP port, as curl would.
+//! Plain requests at a node's HTTP port, as curl would.
 
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::net::TcpStream;
@@ -16,9 +16,21 @@ pub type Live = Lines<BufReader<TcpStream>>;
 
 /// Asks; nothing when nobody answers any more.
 pub async fn get(address: &str, path: &str) -> Option<Answer> {
-    let mut stream = TcpStream::connect(address).await.ok()?;
     let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.ok()?;
+    exchange(address, request.as_bytes()).await
+}
+
+/// Posts a body, with further lines of headers. Sends all of it before it reads the answer. `None` if there is no answer.
+pub async fn post(address: &str, path: &str, headers: &str, body: &[u8]) -> Option<Answer> {
+    let length = body.len();
+    let head =
+        format!("POST {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: {length}\r\n{headers}\r\n");
+    exchange(address, &[head.as_bytes(), body].concat()).await
+}
+
+async fn exchange(address: &str, request: &[u8]) -> Option<Answer> {
+    let mut stream = TcpStream::connect(address).await.ok()?;
+    stream.write_all(request).await.ok()?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.ok()?;
     let (head, body) = answer.split_once("\r\n\r\n")?;

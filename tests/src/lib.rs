@@ -20,6 +20,7 @@ pub mod page;
 pub mod pulse;
 pub mod relay;
 pub mod released;
+pub mod seed;
 pub mod site;
 pub mod small_disk;
 pub mod steady;

@@ -10,7 +10,7 @@ use std::{
 };
 
 use futures::{FutureExt, future::BoxFuture};
-use quorla_api::ChosenResources;
+use quorla_api::{ChosenResources, SecretValue};
 use quorla_ledger::{
     ids::{Fence, JobId},
     outcome::{AttemptEnd, Exit, StartFailure, Tail, Tails, Usage},
@@ -45,6 +45,21 @@ pub trait Access: fmt::Debug + Send + Sync {
     fn close(&self, fence: Fence);
 }
 
+/// Where attempts get their secrets.
+pub trait Secrets: fmt::Debug + Send + Sync {
+    /// The variables that the job of this attempt names in `secrets`, with their values.
+    fn fetch(&self, job: JobId, fence: Fence) -> BoxFuture<'_, Result<Vec<(String, SecretValue)>, NoSecrets>>;
+}
+
+/// Why an attempt did not get its secrets, with a message for users.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NoSecrets {
+    /// One does not exist, or can't be decrypted. The attempt fails.
+    Missing(String),
+    /// They can't be fetched now. Asking again may help.
+    Unavailable(String),
+}
+
 /// The `process` kind. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Processes {
@@ -52,12 +67,18 @@ pub struct Processes {
     output: Arc<OutputStore>,
     chosen: Arc<Mutex<BTreeMap<Fence, ChosenResources>>>,
     access: Arc<dyn Access>,
+    secrets: Arc<dyn Secrets>,
 }
 
 impl Processes {
     /// Runs attempts through this agent, keeps their output there, and lets their programs reach the cluster like this.
-    pub fn new(agent: Arc<ProcessAgent>, output: Arc<OutputStore>, access: Arc<dyn Access>) -> Self {
-        Self { agent, output, chosen: Arc::default(), access }
+    pub fn new(
+        agent: Arc<ProcessAgent>,
+        output: Arc<OutputStore>,
+        access: Arc<dyn Access>,
+        secrets: Arc<dyn Secrets>,
+    ) -> Self {
+        Self { agent, output, chosen: Arc::default(), access, secrets }
     }
 
     /// Gives an attempt counted resources that no other one has, and access to the cluster. The ledger assigns no more resources
@@ -73,9 +94,14 @@ impl Processes {
         Provided { all, access: Arc::clone(&self.access), fence, variables }
     }
 
-    fn run(&self, start: &Start, node: &str) -> Result<Box<dyn Attempt>, ProcessError> {
+    fn run(
+        &self,
+        start: &Start,
+        node: &str,
+        secrets: &[(String, SecretValue)],
+    ) -> Result<Box<dyn Attempt>, ProcessError> {
         let provided = self.provide(start);
-        let attempt = match self.agent.run(spec(start, node, &provided.variables)) {
+        let attempt = match self.agent.run(spec(start, node, &provided.variables, secrets)) {
             Ok(attempt) => attempt,
             Err(error @ ProcessError::MakePipes(_)) => return Err(error),
             Err(ProcessError::WardenIsGone) => return Ok(Box::new(NeverStarted { end: None })),
@@ -89,7 +115,10 @@ impl Processes {
 
 impl Kind for Processes {
     fn start(&self, start: Box<Start>, node: &str) -> Box<dyn Attempt> {
-        self.run(&start, node).unwrap_or_else(|error| {
+        if start.work.has_secrets {
+            return Box::new(Postponed::new(self.clone(), start, node));
+        }
+        self.run(&start, node, &[]).unwrap_or_else(|error| {
             tracing::warn!(job = %start.order.job, %error, "an attempt waits until it can be started");
             Box::new(Postponed::new(self.clone(), start, node))
         })
@@ -203,7 +232,7 @@ impl Killer for NothingToKill {
     }
 }
 
-fn spec(start: &Start, node: &str, variables: &[(String, String)]) -> ProcessSpec {
+fn spec(start: &Start, node: &str, variables: &[(String, String)], secrets: &[(String, SecretValue)]) -> ProcessSpec {
     let (order, work) = (&start.order, &start.work);
     let (program, arguments) = work.command.split_first().expect("the ledger refuses an empty command");
     ProcessSpec {
@@ -218,6 +247,7 @@ fn spec(start: &Start, node: &str, variables: &[(String, String)]) -> ProcessSpe
         program: program.clone(),
         arguments: arguments.to_vec(),
         environment: work.env.clone().into_iter().chain(variables.iter().cloned()).collect(),
+        secrets: secrets.to_vec(),
         directory: work
             .working_directory
             .as_ref()

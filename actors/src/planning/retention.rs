@@ -9,8 +9,8 @@ use quorla_ledger::{
     ids::{JobId, RequestId},
     ledger::{Records, Tables},
     limits::{
-        DEDUP_RECORDS_MAX, DEDUP_WINDOW, ENDED_ARRAY_BYTES_MAX, ENDED_ARRAYS_MAX, ENDED_BYTES_MAX, ENDED_JOBS_AGE_MAX,
-        ENDED_JOBS_MAX, ENDED_TASKS_MAX, EVENTS_AGE_MAX, EVENTS_BYTES_MAX,
+        DEDUP_RECORDS_MAX, DEDUP_WINDOW, DELIVERY_WINDOW, ENDED_ARRAY_BYTES_MAX, ENDED_ARRAYS_MAX, ENDED_BYTES_MAX,
+        ENDED_JOBS_AGE_MAX, ENDED_JOBS_MAX, ENDED_TASKS_MAX, EVENTS_AGE_MAX, EVENTS_BYTES_MAX,
     },
     memory::MemoryTables,
     record::{JobRecord, MetaRecord, Stored},
@@ -121,6 +121,13 @@ impl Retention {
         }
         pages
     }
+}
+
+/// Deliveries to webhooks to forget, oldest first (R32).
+pub(super) fn deliveries(history: &dyn History, now: Millis, max: usize) -> Vec<(Millis, [u8; 16])> {
+    let oldest = history.oldest(Table::DeliveredAt, max);
+    let deliveries = oldest.iter().map_while(|(key, _)| tables::delivery_of(key));
+    deliveries.take_while(|(at, _)| at.after(DELIVERY_WINDOW) < now).collect()
 }
 
 /// What removing an ended job takes off the ledger's count: its record as stored, and what it says of the rest.

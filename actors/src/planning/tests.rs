@@ -1,7 +1,9 @@
 //! One claim of the planner per test, against the real ledger in memory.
 
 mod borrowed;
+mod definitions;
 mod rates;
+mod years;
 
 use std::collections::BTreeMap;
 
@@ -132,6 +134,9 @@ fn spec(not_before: Option<Millis>) -> JobSpec {
         restart: Default::default(),
         key: None,
         after: Vec::new(),
+        secrets: BTreeMap::new(),
+        notify: None,
+        origin: None,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorla_api::{Limits, limits};
+use quorla_api::{Limits, SecretValue, limits};
 
 /// Largest sum of program, arguments, environment and directory: 2 MiB, what Linux accepts by default.
 pub const COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
@@ -18,6 +18,8 @@ pub struct ProcessSpec {
     pub arguments: Vec<String>,
     /// Variables that the job names. They may replace `PATH`, `HOME` and `LANG`, never the reserved ones.
     pub environment: Vec<(String, String)>,
+    /// Variables whose values are masked in its output.
+    pub secrets: Vec<(String, SecretValue)>,
     /// Where it runs.
     pub directory: WorkingDirectory,
     /// Bytes for standard input, at most [`limits::STDIN_BYTES_MAX`]; empty means `/dev/null`.
@@ -77,6 +79,7 @@ impl ProcessSpec {
             program: program.into(),
             arguments: Vec::new(),
             environment: Vec::new(),
+            secrets: Vec::new(),
             directory: WorkingDirectory::Fresh,
             stdin: Vec::new(),
             output_tail_bytes: limits::OUTPUT_TAIL_BYTES_DEFAULT,

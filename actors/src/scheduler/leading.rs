@@ -297,9 +297,10 @@ impl Leading {
             tokio::task::yield_now().await;
             proposals.extend(inspect(&*replica, |ledger| self.planner.plan(ledger, now, boot)));
         }
-        if self.planner.retention_is_due(now) {
+        if self.planner.schedules_are_due() || self.planner.retention_is_due(now) {
             let meta = inspect(&*replica, |ledger| ledger.meta().clone());
             if let Some(view) = replica.view(meta.index).await {
+                proposals.extend(self.planner.fire_schedules(&*view, now));
                 proposals.extend(self.planner.retain(&meta, &*view, now));
             }
         }

@@ -1,7 +1,9 @@
 //! Orders made whole: what dispatch decided, with what an executor needs, read from the ledger's records.
 
+use jiff::Timestamp;
 use quorla_ledger::{
     array, codec,
+    definition::{Cause, Origin},
     ids::{Fence, JobId},
     key::{FunctionKey, KeyRecord, StateRecord},
     ledger::Records,
@@ -46,7 +48,9 @@ fn start(order: Order, Running { record: job, is_rated }: Running, records: &dyn
     let attempt = job.timeouts.attempt_ms.map(|ms| placed.at.after(Millis(ms)));
     let whole = job.timeouts.job_ms.map(|ms| job.submitted_at.after(Millis(ms)));
     let deadline: Option<Millis> = [attempt, whole].into_iter().flatten().min();
+    let of_origin = spec.origin.as_ref().map(|origin| variables(order.job, origin));
     let mut work = Work::from(spec);
+    work.env.extend(of_origin.into_iter().flatten());
     // A job that repeats a task has its index among its variables, where no client can put one.
     let index = work.env.remove(ARRAY_INDEX).and_then(|index| index.parse().ok());
     work.array_index = order.job.of_task().map(|(_, index)| index).or(index);
@@ -57,6 +61,24 @@ fn start(order: Order, Running { record: job, is_rated }: Running, records: &dyn
     }
     log(order.job, order.fence);
     Some(Start { order, number: job.attempts_made, deadline, work })
+}
+
+/// The variables that tell the job of a definition what has started it.
+fn variables(job: JobId, origin: &Origin) -> Vec<(String, String)> {
+    let mut variables = vec![
+        ("QUORLA_DEFINITION", Some(origin.definition.clone())),
+        ("QUORLA_RUN", Some(origin.run.unwrap_or(job).to_string())),
+    ];
+    match origin.cause.clone() {
+        Cause::Manual => {}
+        Cause::Schedule { due_ms } => {
+            let due = i64::try_from(due_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+            variables.push(("QUORLA_DUE", due.map(|due| format!("{due:.0}"))));
+        }
+        Cause::Hook { delivery, event } => variables.extend([("QUORLA_DELIVERY", delivery), ("QUORLA_EVENT", event)]),
+        Cause::Event(event) => variables.push(("QUORLA_EVENT", Some(event))),
+    }
+    variables.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
 }
 
 /// What a function remembers for a key. Nothing changes it while a call with this key runs.

@@ -384,5 +384,8 @@ pub(crate) fn spec(program: &str) -> JobSpec {
         restart: Default::default(),
         key: None,
         after: Vec::new(),
+        secrets: BTreeMap::new(),
+        notify: None,
+        origin: None,
     }
 }

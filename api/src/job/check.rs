@@ -12,7 +12,7 @@ use crate::limits::{
 use crate::refusal::{ErrorBody, ErrorCode};
 
 /// Variables that begin so are set by the node that runs the job, and by nobody else.
-const RESERVED_PREFIX: &str = "QUORLA";
+pub(super) const RESERVED_PREFIX: &str = "QUORLA";
 /// What a name is made of, beside letters and digits.
 const NAME_MARKS: &str = "._-/: ";
 /// 2001 in milliseconds since 1970. A time in seconds is less, until the year 32971.
@@ -32,6 +32,7 @@ impl JobRequest {
         }
         self.check_names()?;
         self.check_env()?;
+        self.check_secrets()?;
         self.check_labels()?;
         self.check_demand()?;
         self.check_limits()?;
@@ -41,6 +42,7 @@ impl JobRequest {
         self.check_restart()?;
         self.check_key()?;
         self.check_after()?;
+        self.check_notify()?;
         at_most("stdin bytes", self.stdin.len(), STDIN_BYTES_MAX)?;
         at_most_u64("kill_grace_ms", self.kill_grace_ms, SPAN_MS_MAX)?;
         at_most_u64("output_tail_bytes", self.output_tail_bytes.into(), OUTPUT_TAIL_BYTES_MAX.into())
@@ -237,7 +239,7 @@ fn check_name(what: &str, name: &str) -> Checked {
 }
 
 /// Of labels and variables.
-fn check_key(what: &str, key: &str) -> Checked {
+pub(super) fn check_key(what: &str, key: &str) -> Checked {
     if key.is_empty() || key.contains(['=', '\0']) {
         return Err(invalid(format!("{what} {key:?} has no valid name"), "A name is not empty and holds no `=`."));
     }

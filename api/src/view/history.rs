@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::job::JobView;
+use super::notification::NotificationView;
 use crate::ids::JobId;
 use crate::payload::Payload;
 
@@ -75,6 +76,9 @@ pub struct JobHistory {
     pub events: Vec<EventView>,
     /// Whether older events have expired or newer ones exceed the page.
     pub incomplete: bool,
+    /// Its notification, if it has `notify` and has ended.
+    #[serde(default)]
+    pub notification: Option<NotificationView>,
 }
 
 /// The recorded end of one output stream.

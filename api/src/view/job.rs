@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::TaskCounts;
 use super::queue::PauseView;
 use super::terms::JobTerms;
+use crate::definition::{Origin, RunStepView};
 use crate::ids::JobId;
 use crate::job::Function;
 use crate::payload::Payload;
@@ -261,6 +262,12 @@ pub struct JobView {
     /// Set if it is a question.
     #[serde(default)]
     pub question: Option<Box<QuestionView>>,
+    /// The definition that created it.
+    #[serde(default)]
+    pub origin: Option<Box<Origin>>,
+    /// If it is a run of a definition with steps: all of them, in order.
+    #[serde(default)]
+    pub run_steps: Vec<RunStepView>,
 }
 
 /// A job as a row of a list.

@@ -48,4 +48,10 @@ pub struct JobTerms {
     /// Jobs and arrays that must end before it starts.
     #[serde(default)]
     pub after: Vec<After>,
+    /// Variables whose values are secrets, with the names of these secrets.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, String>,
+    /// The URL to which its end is posted.
+    #[serde(default)]
+    pub notify: Option<String>,
 }

@@ -14,7 +14,7 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 
 /// Reads `0-99`. A single number is refused, because it could be meant as a count or as an index.
-pub(super) fn range(text: &str) -> Result<(u32, u32), String> {
+pub(crate) fn range(text: &str) -> Result<(u32, u32), String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let index = |text: &str| {
         text.trim().parse::<u32>().map_err(|_| format!("{text:?} is not an index; write a range such as 0-99"))

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::{counted, items, wait};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{RequestFlags, advice};
+use crate::job::{AfterFlags, RequestFlags, advice};
 use crate::output::{Document, Output, Table, printed};
 use crate::session::Session;
 
@@ -54,11 +54,13 @@ pub(crate) struct Submit {
     #[arg(required = true, trailing_var_arg = true, value_name = "COMMAND")]
     command: Vec<String>,
     #[command(flatten)]
+    after: AfterFlags,
+    #[command(flatten)]
     request: RequestFlags,
 }
 
 pub(super) async fn run(arguments: Submit, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let Submit { tasks, from_file, null, max_running, wait, dry_run, request, command } = arguments;
+    let Submit { tasks, from_file, null, max_running, wait, dry_run, after, request, command } = arguments;
     let end = if null { items::End::Null } else { items::End::Line };
     // Read before connecting, so that a wrong file is reported at once.
     let tasks = match (tasks, from_file) {
@@ -79,11 +81,12 @@ pub(super) async fn run(arguments: Submit, session: &Session, output: &Output) -
         let mut table = Table::pairs();
         table.pair("well-formed tasks", count);
         output.document(&Document { json: json!({"well_formed": count}), table, ids: Vec::new() })?;
-        output.say("nothing was submitted");
+        output.say(after.dry_run_remark());
         return Ok(Exit::OK);
     }
     let connected = session.connect().await?;
-    let job = request.request(command, connected.client.server_ms())?;
+    let mut job = request.request(command, connected.client.server_ms())?;
+    job.after = after.find(&connected).await?;
     let is_temporary = job.working_directory.is_none();
     let submitted = connected.client.submit_array(ArrayRequest { job, tasks, running_max: max_running }).await?;
     let array = submitted.job_id;

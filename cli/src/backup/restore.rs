@@ -20,8 +20,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla backup restore /mnt/backu
     the old cluster still runs. The command writes a small file to TARGET, so that two restores of one backup are \
     never taken for the same cluster.\n\n\
     A backup contains no private keys. If this machine does not have the `keys/` of a former node, pass a copy of a \
-    wrapping key: all certificates then stay valid. With --new-ca the cluster gets a new CA, and every node and client \
-    needs new certificates.";
+    wrapping key: all certificates and secrets then stay valid. With --new-ca the cluster gets a new CA, and every node and client \
+    needs new certificates. Secrets must then be set again.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
@@ -66,6 +66,7 @@ pub(super) async fn run(restore: Restore, output: &Output) -> Result<Exit, Fault
     output.say(format!("tokens and keys that were revoked since {made} are valid again: revoke them again"));
     if has_new_ca {
         output.say("there is a new CA: every other node and every client needs new certificates");
+        output.say("the secrets in the backup can't be decrypted: set them again; `quorla secret list` names them");
         output.say("to log in as an administrator, create a new token: quorla cluster reset-admin-token --config FILE");
     }
     Ok(done)

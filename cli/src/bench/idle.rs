@@ -76,7 +76,7 @@ pub(super) async fn measure(
     Ok(measured)
 }
 
-fn processor_times(cluster: &Cluster) -> Result<Vec<Duration>, Fault> {
+pub(super) fn processor_times(cluster: &Cluster) -> Result<Vec<Duration>, Fault> {
     let time = |pid| usage::processor_time(pid).map_err(|error| Fault::other("look at a node", error));
     let pids = cluster.nodes().iter().map(NodeProcess::running_pid);
     pids.map(|pid| time(pid?)).collect()

@@ -36,7 +36,9 @@ fn is_first(state: &Path) -> bool {
 /// A suggestion, if the failure has a usual cause. `directory` is the working directory that the job was submitted
 /// with, `here` the current one.
 pub(super) fn after_failure(job: &JobView, directory: Option<&str>, here: &Path) -> Option<String> {
-    if job.state != JobState::Failed {
+    // A missing secret is no fault of the program, and its message says what to do.
+    let lacks_secret = job.reason.as_ref().is_some_and(|reason| reason.contains(": the secret "));
+    if job.state != JobState::Failed || lacks_secret {
         return None;
     }
     match (job.attempts.last()?.outcome, job.command.as_slice()) {

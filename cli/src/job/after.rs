@@ -9,7 +9,7 @@ use crate::fault::Fault;
 use crate::session::Connected;
 
 #[derive(Debug, Default, Args)]
-pub(super) struct AfterFlags {
+pub(crate) struct AfterFlags {
     /// Start only after this job or array has succeeded, and skip the job if it does not. JOB:failure or JOB:end: after it has
     /// failed, or has ended in any way. Repeatable: all conditions must hold
     #[arg(long, value_name = "JOB")]
@@ -35,12 +35,16 @@ impl FromStr for Named {
 }
 
 impl AfterFlags {
-    pub(super) const fn is_empty(&self) -> bool {
-        self.after.is_empty()
+    /// What a dry run has left out.
+    pub(crate) const fn dry_run_remark(&self) -> &'static str {
+        match self.after.is_empty() {
+            true => "nothing was submitted",
+            false => "nothing was submitted; the jobs of --after were not looked up",
+        }
     }
 
     /// Finds these jobs. As for a change, a name must not fit several jobs that have not ended.
-    pub(super) async fn find(&self, connected: &Connected) -> Result<Vec<After>, Fault> {
+    pub(crate) async fn find(&self, connected: &Connected) -> Result<Vec<After>, Fault> {
         let mut found = Vec::new();
         for Named { job, when } in &self.after {
             let named = connected.job_to_change(job).await;

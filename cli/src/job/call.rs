@@ -1,8 +1,7 @@
 //! `quorla call`: calls a function of a worker. Input and result are JSON.
 
 use clap::Args;
-use quorla_client::{Function, JobRequest, Payload, text};
-use serde::de::IgnoredAny;
+use quorla_client::{Function, JobRequest, Payload};
 use serde_json::Value;
 
 use super::request::{PatienceFlags, TermFlags};
@@ -24,8 +23,7 @@ pub(crate) const EXAMPLES: &str = "Examples:\n  quorla call resize '{\"image\": 
     Exit codes are those of `quorla job run`: 0, the code that the function failed with, 124 a deadline passed, 125 \
     this command failed, 130 cancelled. `quorla job submit --function` accepts all options of a job.";
 
-/// The default input.
-const NOTHING: &[u8] = b"null";
+const ATTEMPT: &str = "call a function";
 
 #[derive(Debug, Args)]
 pub(crate) struct Call {
@@ -60,7 +58,7 @@ async fn submit_only(call: Call, session: &Session, output: &Output) -> Result<E
 
 async fn prepare(call: Call, session: &Session, output: &Output) -> Result<(Connected, JobRequest), Fault> {
     let Call { function, input, terms, patience, no_wait: _ } = call;
-    let mut job = of(function, read(input.as_deref(), output).await?);
+    let mut job = of(function, input::json(ATTEMPT, input.as_deref(), output).await?);
     let connected = session.connect().await?;
     terms.apply(&mut job);
     patience.apply(&mut job, connected.client.server_ms())?;
@@ -68,35 +66,15 @@ async fn prepare(call: Call, session: &Session, output: &Output) -> Result<(Conn
 }
 
 /// The job that calls this function with this input.
-pub(super) fn of(function: Function, input: Vec<u8>) -> JobRequest {
+pub(crate) fn of(function: Function, input: Vec<u8>) -> JobRequest {
     let job = JobRequest::call(function.name.as_str(), &()).expect("nothing has a form in JSON");
-    let input = if input.is_empty() { NOTHING.to_vec() } else { input };
+    let input = if input.is_empty() { input::NOTHING.to_vec() } else { input };
     JobRequest { function: Some(function), ..job.stdin(input) }
 }
 
-async fn read(input: Option<&str>, output: &Output) -> Result<Vec<u8>, Fault> {
-    let Some(input) = input else { return Ok(NOTHING.to_vec()) };
-    let bytes = match input.strip_prefix('@') {
-        None if input == "-" => input::read(output, None).await?,
-        None => input.as_bytes().to_vec(),
-        Some(path) => std::fs::read(path).map_err(|error| {
-            Fault::other(format!("read the input in {path}"), error)
-                .hint("Check the path, or write - for standard input.")
-        })?,
-    };
-    well_formed(bytes)
-}
-
-/// Checks that the input is JSON, so that a typing mistake is reported at once and costs no attempt.
+/// Checks that the input of a function is JSON.
 pub(super) fn well_formed(input: Vec<u8>) -> Result<Vec<u8>, Fault> {
-    let refuse = |reason| Fault::usage(format!("call a function: its input is not JSON: {reason}"));
-    let text = text::whole(&input).map_err(refuse)?;
-    match serde_json::from_str::<IgnoredAny>(text) {
-        Ok(_) => Ok(text.as_bytes().to_vec()),
-        Err(error) => Err(refuse(error.to_string()).hint(
-            "Put the JSON, with its own double quotes, into single quotes for the shell: '{\"width\": 64}', '\"text\"'",
-        )),
-    }
+    input::checked_json(ATTEMPT, &input)
 }
 
 /// Prints a result: formatted on a terminal, unchanged otherwise.

@@ -1,7 +1,7 @@
 //! `quorla job cancel`.
 
 use clap::Args;
-use quorla_client::{Client, JobId};
+use quorla_client::{Client, JobId, JobState};
 
 use super::each::{Changed, change_each};
 use super::key;
@@ -41,5 +41,10 @@ async fn cancel(client: &Client, job: JobId, arguments: &Cancel) -> Changed {
         return Ok((job, format!("is {state}, would be cancelled"), json));
     }
     let cancelled = client.cancel_with(job, arguments.reason.clone(), arguments.idempotency_key.clone()).await?;
-    Ok((job, cancelled.state.to_string(), json(&cancelled)))
+    let mut words = cancelled.state.to_string();
+    // The job is cancelled even if this look-up fails.
+    if cancelled.state == JobState::Stopping && client.info(job).await.is_ok_and(|view| !view.run_steps.is_empty()) {
+        words.push_str("; only a second cancel stops steps with when = \"end\"");
+    }
+    Ok((job, words, json(&cancelled)))
 }

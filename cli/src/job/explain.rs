@@ -2,8 +2,8 @@
 
 use quorla_client::JobExplanation;
 
-use super::Which;
 use super::show::{describe, held};
+use super::{Which, tree};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::function::named;
@@ -56,6 +56,7 @@ fn summary(explanation: &JobExplanation) -> Table {
     }
     match &job.tasks {
         Some(tasks) => table.pair("tasks", format!("{} of {} have ended", tasks.ended(), tasks.all())),
+        None if !job.run_steps.is_empty() => tree::add_run_steps(&mut table, &job.run_steps),
         None => table.pair("attempts", job.attempts_total),
     }
     for attempt in &job.attempts {

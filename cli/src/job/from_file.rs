@@ -4,10 +4,11 @@
 use std::io::{BufRead, Read as _};
 use std::path::Path;
 
-use quorla_client::{JobRequest, text};
+use quorla_client::{GraphJob, text};
 use serde::de::IgnoredAny;
 
 use super::defaults::Defaults;
+use super::graph::{self, Split};
 use crate::exit::Exit;
 use crate::fault::Fault;
 
@@ -22,15 +23,21 @@ const FAULTS_TOLD_MAX: usize = 20;
 #[derive(Debug)]
 pub(super) struct Line {
     pub(super) number: usize,
-    pub(super) job: JobRequest,
+    pub(super) wanted: GraphJob,
 }
 
 /// The flags, which apply to every line that does not set the field itself.
 pub(super) struct Common {
     pub(super) defaults: Defaults,
     /// Jobs without an idempotency key get this one with their number. The number counts jobs, not lines, so that blank
-    /// lines change no key.
+    /// lines change no key. If jobs wait for earlier ones by name, they get none: it is the key of their common request.
     pub(super) key: Option<String>,
+}
+
+impl Common {
+    fn key_of(&self, nth: usize) -> Option<String> {
+        self.key.as_ref().map(|key| format!("{key}-{nth}"))
+    }
 }
 
 pub(super) fn read(path: &Path, common: &Common) -> Result<Vec<Line>, Fault> {
@@ -70,7 +77,7 @@ fn parse(name: &str, mut reader: impl BufRead, common: &Common) -> Result<Vec<Li
         }
         match line(number, jobs.len() + wrong.len() + 1, &text, common) {
             Ok(None) => {}
-            Ok(Some(job)) if jobs.len() < JOBS_MAX => jobs.push(Line { number, job }),
+            Ok(Some(wanted)) if jobs.len() < JOBS_MAX => jobs.push(Line { number, wanted }),
             Ok(Some(_)) => return Err(too_many(name)),
             Err(fault) => {
                 codes.push((fault.code, fault.exit));
@@ -80,9 +87,25 @@ fn parse(name: &str, mut reader: impl BufRead, common: &Common) -> Result<Vec<Li
     }
     match codes.first() {
         None if jobs.is_empty() => Err(Fault::usage(format!("submit the jobs of {name}: there are no jobs in it"))),
+        None if jobs.iter().any(|line| !line.wanted.after.is_empty()) => as_graph(name, jobs, common),
         None => Ok(jobs),
         Some((code, exit)) => Err(refuse(name, code, *exit, wrong)),
     }
+}
+
+/// Checks the lines of a file that is submitted as one request.
+fn as_graph(name: &str, mut lines: Vec<Line>, common: &Common) -> Result<Vec<Line>, Fault> {
+    for (nth, line) in (1..).zip(&mut lines) {
+        line.wanted.job.idempotency_key.take_if(|key| common.key_of(nth).as_ref() == Some(key));
+    }
+    let jobs: Vec<&GraphJob> = lines.iter().map(|line| &line.wanted).collect();
+    graph::check_size(name, &jobs)?;
+    let mistakes = lines.iter().enumerate().filter_map(|(position, line)| {
+        Some(format!("line {}: {}", line.number, graph::mistake(&line.wanted, &jobs[..position])?))
+    });
+    let wrong: Vec<String> = mistakes.collect();
+    let hint = "Give each job its own name, and write it below the jobs that it waits for.";
+    if wrong.is_empty() { Ok(lines) } else { Err(refuse(name, "invalid_request", Exit::USAGE, wrong).hint(hint)) }
 }
 
 fn read_line(reader: &mut impl BufRead, text: &mut Vec<u8>) -> std::io::Result<usize> {
@@ -112,23 +135,31 @@ fn foreign(number: usize, text: &[u8]) -> Option<String> {
 }
 
 /// Reads the job in a line; `nth` counts the jobs. `None` for a blank line.
-fn line(number: usize, nth: usize, text: &[u8], common: &Common) -> Result<Option<JobRequest>, Fault> {
+fn line(number: usize, nth: usize, text: &[u8], common: &Common) -> Result<Option<GraphJob>, Fault> {
     let text = text::line(number, text).map_err(|reason| Fault::new(Exit::USAGE, "invalid_request", reason))?;
     if text::is_blank(text) {
         return Ok(None);
     }
+    let split = graph::split(text).transpose().map_err(|error| {
+        Fault::new(Exit::USAGE, "invalid_request", format!("line {number}: the field `after`: {error}"))
+    })?;
+    let text = split.as_ref().map_or(text, |split| &split.rest);
     let mut job = common.defaults.read(number - 1, text.trim_end()).map_err(|error| {
         let message = error.told();
         Fault { message, ..Fault::from(quorla_client::Error::from(error)) }
     })?;
-    let of_line = || common.key.as_ref().map(|key| format!("{key}-{nth}"));
-    job.idempotency_key = job.idempotency_key.take().or_else(of_line);
+    let mut after = Vec::new();
+    if let Some(Split { by_id, by_name, .. }) = split {
+        job.after = by_id;
+        after = by_name;
+    }
+    job.idempotency_key = job.idempotency_key.take().or_else(|| common.key_of(nth));
     let checked = job.check().map_err(|refusal| Fault::from(quorla_client::Error::from(refusal)));
     checked.map_err(|fault| {
         let hint = fault.hint.as_ref().map_or_else(String::new, |hint| format!(". {hint}"));
         Fault { message: format!("line {number}: {}{hint}", fault.message), ..fault }
     })?;
-    Ok(Some(job))
+    Ok(Some(GraphJob { job, after }))
 }
 
 fn refuse(name: &str, code: &'static str, exit: Exit, mut wrong: Vec<String>) -> Fault {
@@ -159,18 +190,50 @@ fn too_many(name: &str) -> Fault {
 
 #[cfg(test)]
 mod tests {
-    use super::{Common, Defaults, Exit, JobRequest, parse};
+    use quorla_client::{After, AfterEarlier, JobId, JobRequest, When};
+
+    use super::{Common, Defaults, Exit, parse};
 
     fn common(key: Option<&str>) -> Common {
         let defaults = Defaults::of(&JobRequest::new(Vec::<String>::new()));
         Common { defaults, key: key.map(str::to_owned) }
     }
 
+    const BUILD: &str = "{\"name\": \"build\", \"command\": [\"a\"]}\n";
+
+    #[test]
+    fn a_job_waits_for_earlier_lines_by_name_and_for_other_jobs_by_id() {
+        let job = JobId::from_parts(1, 1);
+        let line = r#"{"name": "after", "command": ["b"], "after": [{"name": "build", "when": "end"}, {"job": "ID"}]}"#;
+        let text = BUILD.to_owned() + &line.replace("ID", &job.to_string());
+        let lines = parse("x", text.as_bytes(), &common(Some("key"))).unwrap();
+        assert_eq!(lines[1].wanted.after, [AfterEarlier { name: "build".into(), when: When::End }]);
+        assert_eq!(lines[1].wanted.job.after, [After { job, when: When::Success }]);
+        assert!(lines.iter().all(|line| line.wanted.job.idempotency_key.is_none()));
+    }
+
+    #[test]
+    fn mistakes_in_a_file_with_dependencies_are_explained() {
+        for (builds, fields, expected) in [
+            (1, r#""after": [{"name": "biuld"}]"#, "did you mean \"build\"?"),
+            (1, r#""after": [{"name": "me"}], "name": "me""#, "line 2: `after` names \"me\", but no earlier"),
+            (2, r#""after": [{"name": "build"}]"#, "2 earlier lines"),
+            (1, r#""after": [{"name": "build", "when": "later"}]"#, "line 2: the field `after`"),
+            (1, r#""after": [{"name": "build"}], "qeue": "a""#, "line 2, column 37: unknown field `qeue`"),
+            (1, r#""after": [{"name": "build"}], "idempotency_key": "k""#, "--idempotency-key"),
+            (100, r#""after": [{"name": "build"}]"#, "it has 101 and 1"),
+        ] {
+            let text = format!("{}{{{fields}, \"command\": [\"b\"]}}", BUILD.repeat(builds));
+            let said = parse("x", text.as_bytes(), &common(None)).unwrap_err().lines().join("\n");
+            assert!(said.contains(expected), "{said}");
+        }
+    }
+
     #[test]
     fn one_job_may_take_several_lines() {
         let text = "\u{feff}{\r\n  \"command\": [\r\n    \"a\"\r\n  ]\r\n}\r\n";
         let jobs = parse("x", text.as_bytes(), &common(None)).unwrap();
-        assert_eq!((jobs.len(), jobs[0].job.command.as_slice()), (1, ["a".to_owned()].as_slice()));
+        assert_eq!((jobs.len(), jobs[0].wanted.job.command.as_slice()), (1, ["a".to_owned()].as_slice()));
         let misspelt = parse("x", "{\n  \"comand\": []\n}".as_bytes(), &common(None)).unwrap_err();
         assert!(misspelt.details[0].starts_with("line 2, column ") && misspelt.details[0].contains("`command`"));
     }
@@ -200,14 +263,14 @@ mod tests {
         assert_eq!((fault.code, fault.details.len()), ("limit_exceeded", 1));
         assert!(fault.details[0].starts_with("line 10: "), "{fault:?}");
         let jobs = parse("x", text.as_bytes(), &common(Some("night"))).unwrap();
-        assert_eq!(jobs[9].job.idempotency_key.as_deref(), Some("night-10"));
+        assert_eq!(jobs[9].wanted.job.idempotency_key.as_deref(), Some("night-10"));
     }
 
     #[test]
     fn keys_count_jobs_and_not_lines() {
         let keys = |text: &str| {
             let jobs = parse("x", text.as_bytes(), &common(Some("dd"))).unwrap();
-            jobs.into_iter().map(|line| line.job.idempotency_key.unwrap()).collect::<Vec<_>>()
+            jobs.into_iter().map(|line| line.wanted.job.idempotency_key.unwrap()).collect::<Vec<_>>()
         };
         let (one, two) = (r#"{"command": ["a"]}"#, r#"{"command": ["b"]}"#);
         for text in [format!("{one}\n{two}\n"), format!("\n{one}\n\u{a0}\n\n{two}\n\u{1a}")] {

@@ -28,7 +28,7 @@ fn resolve_from(here: &Path, job: &mut JobRequest) {
 }
 
 /// Whether a shell would look for this program in the current directory and not on the `PATH`.
-pub(super) fn is_place(program: &Path) -> bool {
+pub(crate) fn is_place(program: &Path) -> bool {
     program.is_relative() && program.components().count() > 1 || program.starts_with(".")
 }
 

@@ -1,6 +1,6 @@
-//! `quorla job history`: attempts and events, in order.
+//! `quorla job history`: events, attempts and the tries of the notification, in order.
 
-use quorla_client::{EventView, JobHistory};
+use quorla_client::{EventView, JobHistory, NotificationState, NotificationView};
 use serde_json::Value;
 
 use super::Which;
@@ -43,8 +43,27 @@ fn document(history: &JobHistory, lines: bool) -> Document {
             format!("fence {}: {}", attempt.fence, describe(attempt)),
         ]);
     }
+    if let Some(notification) = &history.notification {
+        add_notification(&mut table, notification);
+    }
     let json = if lines { rows(history) } else { json(history) };
     Document { json, table, ids: vec![history.job.id.to_string()] }
+}
+
+fn add_notification(table: &mut Table, notification: &NotificationView) {
+    let mut row = |time, detail| {
+        table.row([time, String::new(), "notification".to_owned(), String::new(), String::new(), detail]);
+    };
+    for tried in &notification.tries {
+        row(date(tried.at_ms), format!("try {}: {}", tried.number, tried.failure.as_deref().unwrap_or("delivered")));
+    }
+    let state = match notification.state {
+        NotificationState::Delivered => return,
+        NotificationState::Pending => "the next try is due",
+        NotificationState::Abandoned => "abandoned: all tries have failed",
+        NotificationState::Dropped => "dropped: too many notifications were pending",
+    };
+    row(notification.next_try_ms.map(date).unwrap_or_default(), state.to_owned());
 }
 
 /// The details of an event.
@@ -60,7 +79,8 @@ pub(crate) fn detail(event: &EventView) -> String {
 fn rows(history: &JobHistory) -> Value {
     let events = history.events.iter().map(|event| serde_json::json!({"event": json(event)}));
     let attempts = history.job.attempts.iter().map(|attempt| serde_json::json!({"attempt": json(attempt)}));
-    events.chain(attempts).collect()
+    let notification = history.notification.iter().map(|view| serde_json::json!({"notification": json(view)}));
+    events.chain(attempts).chain(notification).collect()
 }
 
 #[cfg(test)]

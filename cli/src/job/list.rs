@@ -31,7 +31,7 @@ const PAGE_ROWS_MAX: u32 = 1_000;
 #[derive(Debug, Args)]
 pub(crate) struct List {
     /// Only jobs in these states, separated by commas
-    #[arg(short, long, value_delimiter = ',', value_parser = states())]
+    #[arg(short, long, value_delimiter = ',', value_parser = states(|_| true))]
     state: Vec<JobState>,
     /// Only jobs in this queue
     #[arg(short, long)]
@@ -139,8 +139,9 @@ async fn gather(client: &Client, mut query: ListQuery, limit: u32) -> Result<(Jo
 }
 
 /// Reads states, and lists the valid ones in the help and for completion.
-fn states() -> impl TypedValueParser<Value = JobState> {
-    let known = PossibleValuesParser::new(JobState::ALL.map(JobState::as_str));
+pub(super) fn states(is_valid: fn(JobState) -> bool) -> impl TypedValueParser<Value = JobState> {
+    let known =
+        PossibleValuesParser::new(JobState::ALL.into_iter().filter(|state| is_valid(*state)).map(JobState::as_str));
     known.map(|text| {
         let state = JobState::ALL.into_iter().find(|state| state.as_str() == text);
         state.expect("only the texts of states pass")

@@ -1,5 +1,7 @@
 //! `quorla job logs`: prints the output of a job from the nodes that store it, and follows it on request.
 
+mod steps;
+
 use clap::{Args, ValueEnum};
 use futures::StreamExt as _;
 use quorla_client::{
@@ -14,14 +16,16 @@ use super::waiting::saying_why;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, json};
-use crate::session::{Connected, Session};
+use crate::session::Session;
 
-pub(super) const EXAMPLES: &str = "Examples:\n  quorla job logs last\n  quorla job logs last -f\n  \
+pub(super) const EXAMPLES: &str = "Examples:\n  quorla job logs last\n  quorla job logs last -f\n  quorla job logs nightly/fetch\n  \
     quorla job logs 3f2k --tail 20 --stream stderr\n  quorla job logs 3f2k --attempt 1 --since 10m --timestamps\n\n\
     On a terminal, escape sequences and control characters of the job are removed; --raw prints every byte, as in a \
     pipe or a file. Output that the nodes no longer keep is reported as missing, and the exit code is 1; with --tail \
     or --since only if the end is missing. With -o jsonl each record and each gap is a line; the other formats show \
-    the end of the output, which is recorded with the job.";
+    the end of the output, which is recorded with the job.\n\n\
+    For a run of a definition, the steps are printed one after another, and the flags apply to each. RUN/STEP names one \
+    step, and RUN/STEP/INDEX one of its tasks.";
 
 /// What to try if output is missing.
 pub(super) const KEEP_MORE: &str =
@@ -64,24 +68,45 @@ enum Streams {
 pub(super) async fn run(arguments: &Logs, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let connected = session.connect().await?;
     let job = connected.job(&arguments.which.job).await?;
-    if output.is_structured() && !output.is_lines() {
-        return recorded(arguments, &connected.client, job, output).await;
+    let client = &connected.client;
+    let is_recorded = output.is_structured() && !output.is_lines();
+    if is_recorded && arguments.follow {
+        return Err(Fault::usage("follow a job's output: of the structured formats, only -o jsonl can do that"));
     }
-    let from = arguments.from(&connected, job).await?;
+    let view = client.info(job).await?;
+    let printing = async {
+        match (steps::has_parts(&view), is_recorded) {
+            (true, _) if arguments.attempt.is_some() => {
+                Err(Fault::usage(format!("print an attempt of {}: only its steps or tasks have attempts", view.name))
+                    .hint("Name one of them: RUN/STEP, or RUN/STEP/INDEX."))
+            }
+            (true, true) => steps::recorded(client, &view, output).await,
+            (true, false) => steps::print(arguments, client, view, output).await,
+            (false, true) => recorded(arguments, client, job, output).await,
+            (false, false) => print(arguments, client, &view, output).await,
+        }
+    };
+    session.patiently(&format!("follow job {job}"), printing).await
+}
+
+/// Prints the output of one job or task.
+async fn print(arguments: &Logs, client: &Client, view: &JobView, output: &Output) -> Result<Exit, Fault> {
+    let job = view.id;
+    let from = arguments.from(client, view);
     let (raw, timestamps, lines_max) = (arguments.raw, arguments.timestamps, arguments.tail);
     let in_part = from.stream.is_some() || from.since_ms > 0 || lines_max.is_some();
     let look = Look { raw, timestamps, stream: from.stream, lines_max, in_part };
     let whole = Whole { newest_only: from.since_ms > 0 || lines_max.is_some(), ..Whole::default() };
     let mut telling = Telling {
-        client: &connected.client,
+        client,
         job,
         output,
         printer: Printer::new(*output, look),
         last: arguments.tail.map(Last::new),
         whole,
     };
-    let following = follow(arguments, &connected.client, job, from, &mut telling);
-    session.patiently(&format!("follow job {job}"), saying_why(&connected.client, output, job, following)).await
+    let following = follow(arguments, client, job, from, &mut telling);
+    saying_why(client, output, job, following).await
 }
 
 async fn follow(
@@ -121,8 +146,7 @@ async fn follow(
 
 impl Logs {
     /// The start: the latest attempt, or the selected one.
-    async fn from(&self, connected: &Connected, job: JobId) -> Result<FollowFrom, Fault> {
-        let client = &connected.client;
+    fn from(&self, client: &Client, job: &JobView) -> FollowFrom {
         let since_ms = self.since.map_or(0, |since| since.at_ms(client.server_ms()));
         let stream = match self.stream {
             Streams::Stdout => Some(OutputStream::Stdout),
@@ -131,9 +155,9 @@ impl Logs {
         };
         let (latest, attempt) = match self.attempt {
             Some(attempt) => (attempt, Some(attempt)),
-            None => (first_that_counts(&client.info(job).await?), None),
+            None => (first_that_counts(job), None),
         };
-        Ok(FollowFrom { place: OutputPlace::of_attempt(latest), attempt, stream, since_ms })
+        FollowFrom { place: OutputPlace::of_attempt(latest), attempt, stream, since_ms }
     }
 }
 
@@ -258,9 +282,6 @@ impl Telling<'_> {
 
 /// Prints the end of an attempt's output, which is recorded in the ledger.
 async fn recorded(arguments: &Logs, client: &Client, job: JobId, output: &Output) -> Result<Exit, Fault> {
-    if arguments.follow {
-        return Err(Fault::usage("follow a job's output: of the structured formats, only -o jsonl can do that"));
-    }
     let logs = client.logs(job, arguments.attempt).await?;
     let document = Document { json: json(&logs), table: Table::pairs(), ids: vec![job.to_string()] };
     output.document(&document).map(|()| Exit::OK)

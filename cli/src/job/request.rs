@@ -22,6 +22,9 @@ pub(crate) struct RequestFlags {
     /// Set an environment variable of the job; repeatable
     #[arg(short, long, value_name = "NAME=VALUE", value_parser = variable)]
     env: Vec<(String, String)>,
+    /// Set an environment variable to the value of a secret, which is masked in the output; repeatable
+    #[arg(long, value_name = "VARIABLE=NAME", value_parser = secret)]
+    secret: Vec<(String, String)>,
     /// Working directory, which must exist on the node; -C . is the current one [default: a new, empty directory, which
     /// is deleted with all its files after the attempt; for a program with a relative path, such as ./hello.sh, the
     /// current directory]
@@ -76,6 +79,9 @@ pub(super) struct TermFlags {
     /// Label to find the job by; repeatable
     #[arg(short, long, value_name = "NAME=VALUE", value_parser = label)]
     label: Vec<(String, String)>,
+    /// Post the end of the job to this URL, whose host must be in notify.hosts of the nodes; not for arrays
+    #[arg(long, value_name = "URL")]
+    notify: Option<String>,
     /// Idempotency key: the same job with the same key is submitted only once
     #[arg(long, value_name = "KEY", value_parser = key())]
     pub(super) idempotency_key: Option<String>,
@@ -117,7 +123,7 @@ pub(super) struct PatienceFlags {
 
 /// Signals by their short names.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum SignalName {
+pub(crate) enum SignalName {
     Term,
     Int,
     Hup,
@@ -129,7 +135,7 @@ enum SignalName {
 
 /// Values of `--restart`.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum RestartName {
+pub(crate) enum RestartName {
     OnFailure,
     Always,
     Never,
@@ -141,6 +147,10 @@ pub(crate) fn key() -> clap::builder::NonEmptyStringValueParser {
     clap::builder::NonEmptyStringValueParser::new()
 }
 
+fn secret(text: &str) -> Result<(String, String), String> {
+    variable(text).map_err(|_| "write the variable and the name of the secret, such as PGPASSWORD=db".to_owned())
+}
+
 impl RequestFlags {
     /// The job with this command and these flags. `now_ms` is the server's time.
     pub(crate) fn request(self, command: Vec<String>, now_ms: u64) -> Result<JobRequest, Fault> {
@@ -150,6 +160,7 @@ impl RequestFlags {
     /// Sets the fields of the job from these flags.
     pub(super) fn apply(self, mut job: JobRequest, now_ms: u64) -> Result<JobRequest, Fault> {
         job.env = self.env.into_iter().collect();
+        job.secrets = self.secret.into_iter().collect();
         job.working_directory = self.working_directory;
         job.resources.cpu_milli = self.cpu.unwrap_or(job.resources.cpu_milli);
         job.resources.memory_bytes = self.memory.unwrap_or(job.resources.memory_bytes);
@@ -188,6 +199,7 @@ impl TermFlags {
         job.priority = self.priority;
         job.constraints = self.constraint;
         job.key = self.key;
+        job.notify = self.notify;
         job.labels = self.label.into_iter().collect();
         job.idempotency_key = self.idempotency_key;
     }
@@ -208,7 +220,7 @@ impl PatienceFlags {
 }
 
 /// The backoff from its first and its longest delay.
-fn backoff(base_ms: u64, longest_ms: Option<u64>) -> Result<Backoff, Fault> {
+pub(crate) fn backoff(base_ms: u64, longest_ms: Option<u64>) -> Result<Backoff, Fault> {
     let delay_ms_max = longest_ms.unwrap_or(BACKOFF_MS_MAX_DEFAULT.max(base_ms));
     match base_ms.cmp(&delay_ms_max) {
         Ordering::Less => Ok(Backoff::Exponential { base_ms, delay_ms_max }),

@@ -1,29 +1,133 @@
-//! `quorla job retry`: runs an ended job again, as a new job that refers to the old one.
+//! `quorla job retry`: runs ended jobs again, each as a new job that refers to the old one.
 
 use clap::Args;
+use quorla_client::{Client, JobId, JobState, JobView, Payload, RetryTerms};
+use serde_json::{Value, json};
 
-use super::{Which, key};
+use super::each::Changed;
+use super::list::states;
+use super::wait::until_ended;
+use super::{accepted, input, key, told};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::output::{Document, Output, Table, printed};
-use crate::session::Session;
+use crate::output::{Output, printed};
+use crate::session::{Connected, Session};
+
+pub(super) const EXAMPLES: &str = "Examples:\n  quorla job retry last\n  \
+    quorla job retry nightly --from transform --wait\n  quorla job retry 3f2k --input '{\"order\": 8}'\n  \
+    quorla job retry --definition invoice --state failed --dry-run\n\n\
+    In a run of a definition, steps and tasks that have succeeded do not run again, unless they wait for one that does, \
+    or have `when = \"end\"`. A retry uses the version of the definition that the run had.\n\n\
+    A retry does not wait for other jobs, as --after says for the first run. Jobs that were skipped because of this one \
+    stay skipped: retry them, too, once it has succeeded.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Retry {
-    #[command(flatten)]
-    which: Which,
+    /// Id of the job, a unique prefix of it, its name, or `last`
+    #[arg(value_name = "JOB", required_unless_present = "definition", conflicts_with_all = ["definition", "state"])]
+    job: Option<String>,
+    /// Retry all failed runs of this definition that have no retry yet, oldest first
+    #[arg(long, value_name = "DEFINITION")]
+    definition: Option<String>,
+    /// With --definition: retry runs in these states, separated by commas
+    #[arg(short, long, value_delimiter = ',', value_parser = states(JobState::is_ended), default_value = "failed,deadline_exceeded")]
+    state: Vec<JobState>,
+    /// In a run of a definition, also repeat this step and all steps that wait for it
+    #[arg(long, value_name = "STEP")]
+    from: Option<String>,
+    /// Another input: text or JSON, @FILE, or - for standard input
+    #[arg(long, value_name = "INPUT", allow_negative_numbers = true, conflicts_with = "definition")]
+    input: Option<String>,
+    /// Wait until the new jobs have ended; the exit code is that of `quorla job wait`. Ctrl-C leaves them running
+    #[arg(long)]
+    wait: bool,
+    /// Show which jobs would be retried, and retry none
+    #[arg(long)]
+    dry_run: bool,
     /// Idempotency key: a command that is repeated with the same key takes effect once
     #[arg(long, value_name = "KEY", value_parser = key())]
     idempotency_key: Option<String>,
 }
 
 pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let Retry { job, definition, state, from, input, wait, dry_run, idempotency_key } = arguments;
+    let input = input::given(input.as_deref(), output).await?.map(Payload::from);
+    let terms = RetryTerms { from, input, idempotency_key };
     let connected = session.connect().await?;
-    let of = connected.job_to_change(&arguments.which.job).await?;
-    let submitted = connected.client.retry(of, arguments.idempotency_key).await?;
+    let client = &connected.client;
+    let Some(name) = definition else {
+        let of = connected.job_to_change(&job.expect("required without --definition")).await?;
+        if dry_run {
+            let job = client.info(of).await?;
+            check_step(&job, terms.from.as_deref())?;
+            return printed(output, &told(vec![planned(of, job.state)], true), Exit::OK);
+        }
+        let retried = retry(&connected, of, terms).await?;
+        if let Some(run) = client.info(of).await.ok().and_then(|job| job.origin?.run) {
+            output.say(format!(
+                "quorla: only this step runs again; to continue its run: quorla job retry {}",
+                run.short()
+            ));
+        }
+        return accepted(client, retried, wait, session, output).await;
+    };
+    let runs = not_retried(client, &name, &state).await?;
+    if runs.is_empty() {
+        output.say(format!("quorla: {name} has no such run without a retry; see quorla definition history {name}"));
+    }
+    if dry_run {
+        return printed(output, &told(runs.iter().map(|&(run, state)| planned(run, state)).collect(), false), Exit::OK);
+    }
+    let mut retried = Vec::new();
+    for (of, _) in runs {
+        let idempotency_key = terms.idempotency_key.as_ref().map(|key| format!("{key}-{of}"));
+        match retry(&connected, of, RetryTerms { idempotency_key, ..terms.clone() }).await {
+            Ok(one) => retried.push(one),
+            // Later runs must not overtake this one. The same command continues here.
+            Err(error) => {
+                output.of_submitted().document(&told(retried, false))?;
+                return Err(Fault::from(error).about(of));
+            }
+        }
+    }
+    if !wait {
+        return printed(&output.of_submitted(), &told(retried, false), Exit::OK);
+    }
+    let jobs: Vec<JobId> = retried.iter().map(|(job, ..)| *job).collect();
+    output.say(format!("retried runs: {}", jobs.len()));
+    session.patiently(&format!("wait for the retries of {name}"), until_ended(client, &jobs, None, output)).await
+}
+
+async fn retry(connected: &Connected, of: JobId, terms: RetryTerms) -> Changed {
+    let submitted = connected.client.retry_with(of, terms).await?;
     connected.remember(submitted.job_id);
-    let mut table = Table::pairs();
-    table.pair(&submitted.job_id.to_string(), format!("retry of {of}"));
-    let json = serde_json::json!({"job_id": submitted.job_id, "retry_of": of, "existing": submitted.existing});
-    printed(&output.of_submitted(), &Document { json, table, ids: vec![submitted.job_id.to_string()] }, Exit::OK)
+    let json = json!({"job_id": submitted.job_id, "retry_of": of, "existing": submitted.existing});
+    Ok((submitted.job_id, format!("retry of {of}"), json))
+}
+
+/// The runs of a definition that are in one of these states and have no retry, oldest first.
+async fn not_retried(client: &Client, name: &str, states: &[JobState]) -> Result<Vec<(JobId, JobState)>, Fault> {
+    let mut runs = Vec::new();
+    let mut before = None;
+    loop {
+        let page = client.definition_history(name, before).await?;
+        let wanted = page.runs.iter().filter(|run| run.retried_by.is_none() && states.contains(&run.job.state));
+        runs.extend(wanted.map(|run| (run.job.id, run.job.state)));
+        before = page.next;
+        if before.is_none() {
+            runs.reverse();
+            return Ok(runs);
+        }
+    }
+}
+
+fn check_step(job: &JobView, from: Option<&str>) -> Result<(), Fault> {
+    let Some(name) = from.filter(|name| job.run_steps.iter().all(|step| step.name != *name)) else { return Ok(()) };
+    Err(Fault::new(Exit::NOT_FOUND, "not_found", format!("retry a job: it has no step {name:?}"))
+        .hint(format!("See its steps: quorla job info {}", job.id.short())))
+}
+
+fn planned(job: JobId, state: JobState) -> (JobId, String, Value) {
+    let effect = if state.is_ended() { "would be retried" } else { "can't be retried before it has ended" };
+    (job, format!("{state}, {effect}"), json!({"job_id": job, "state": state, "dry_run": true}))
 }

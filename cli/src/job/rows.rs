@@ -32,7 +32,8 @@ pub(crate) fn page(page: &JobPage, now_ms: u64, lines: bool) -> Document {
     Document { json, table, ids }
 }
 
-fn state(job: &JobSummary) -> String {
+/// The state of a job, for a column.
+pub(crate) fn state(job: &JobSummary) -> String {
     match job.phase {
         Some(JobPhase::Blocked) => "blocked".to_owned(),
         Some(JobPhase::Skipped) => "skipped".to_owned(),
@@ -57,7 +58,7 @@ fn run(job: &JobSummary, now_ms: u64) -> String {
 }
 
 /// The duration of an attempt.
-pub(super) fn took(started_ms: Option<u64>, ended_ms: Option<u64>) -> String {
+pub(crate) fn took(started_ms: Option<u64>, ended_ms: Option<u64>) -> String {
     match (started_ms, ended_ms) {
         (Some(started), Some(ended)) => span(ended.saturating_sub(started)),
         _ => dash(),

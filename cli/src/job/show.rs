@@ -6,6 +6,7 @@ use quorla_client::{
 
 use super::rows::took;
 use super::{Which, terms, tree};
+use crate::definition::cause;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::function::named;
@@ -15,7 +16,7 @@ use crate::session::Session;
 /// Maximum length of a result in the table. JSON has all of it.
 const RESULT_CHARS_SHOWN: usize = 200;
 /// Number of characters of a fingerprint that identify a key.
-const PRINCIPAL_CHARS_SHOWN: usize = 16;
+pub(crate) const PRINCIPAL_CHARS_SHOWN: usize = 16;
 
 pub(super) async fn run(which: &Which, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let connected = session.connect().await?;
@@ -36,6 +37,7 @@ pub(super) fn document(job: &JobView) -> Document {
     match &job.function {
         _ if job.question.is_some() && job.attempts_total == 0 => table.pair("question", job.command.concat()),
         Some(function) => table.pair("function", named(function)),
+        None if !job.run_steps.is_empty() => {}
         None => table.pair("command", words(&job.command)),
     }
     table.pair("state", stands(job.phase, job.state));
@@ -45,6 +47,10 @@ pub(super) fn document(job: &JobView) -> Document {
     table.maybe("paused", job.paused.as_ref().map(held));
     table.maybe("until", job.until_ms.map(date));
     table.maybe("reason", job.reason.as_ref());
+    if let Some(origin) = &job.origin {
+        table.pair("definition", format!("{}, version {}", origin.definition, origin.version));
+        table.pair("cause", cause(&origin.cause));
+    }
     table.pair("queue", &job.queue);
     table.pair("priority", job.priority);
     for (name, value) in &job.labels {
@@ -52,6 +58,10 @@ pub(super) fn document(job: &JobView) -> Document {
     }
     if let Some(terms) = &job.terms {
         terms::add_to(&mut table, terms);
+    }
+    if !job.run_steps.is_empty() {
+        // Only the steps of a run need slots.
+        table.remove("reserves");
     }
     table.maybe("retry of", job.retry_of);
     table.maybe("step of", job.step_of);
@@ -61,6 +71,7 @@ pub(super) fn document(job: &JobView) -> Document {
     table.maybe("node", job.node.as_ref());
     match &job.tasks {
         Some(tasks) => table.pair("tasks", format!("{} of {} have ended", tasks.ended(), tasks.all())),
+        None if !job.run_steps.is_empty() => tree::add_run_steps(&mut table, &job.run_steps),
         None => table.pair("attempts", job.attempts_total),
     }
     for attempt in &job.attempts {

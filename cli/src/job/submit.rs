@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorla_client::{Error, Function, JobId, JobRequest, Submitted};
+use quorla_client::{Error, Function, GraphJob, JobId, JobRequest, Submitted};
 use serde_json::{Value, json};
 
 use super::after::AfterFlags;
@@ -31,6 +31,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job submit --working-dire
     memory_bytes, processes, open_files, file_bytes, core_bytes}, run_as, constraints [{label, rule}], retry {attempts_max, \
     backoff, jitter_percent, retryable_exit_codes}, timeouts {queue_ms, attempt_ms, job_ms}, not_before_ms, kill_signal, \
     kill_grace_ms, output_tail_bytes, labels, idempotency_key, restart, key, after [{job, when}].\n\
+    A line can wait for an earlier one: \"after\": [{\"name\": \"build\"}]. The file is then accepted as a whole, and can have \
+    up to 100 jobs.\n\
     With --from-file, other flags are defaults for lines that do not set the field themselves: --run-as nobody \
     --attempts 3. With --idempotency-key KEY, the first job gets the key KEY-1, the second one KEY-2, and so on, \
     unless its line has a key of its own.\n\n\
@@ -63,10 +65,13 @@ pub(crate) struct Submit {
     request: RequestFlags,
 }
 
-/// A job, and where it came from.
+/// The jobs to submit.
 struct Wanted {
-    line: Option<usize>,
-    job: JobRequest,
+    jobs: Vec<GraphJob>,
+    /// The line of each job, if it is from a file.
+    lines: Vec<Option<usize>>,
+    /// The idempotency key of the file.
+    key: Option<String>,
 }
 
 pub(super) async fn run(mut arguments: Submit, session: &Session, output: &Output) -> Result<Exit, Fault> {
@@ -77,12 +82,8 @@ pub(super) async fn run(mut arguments: Submit, session: &Session, output: &Outpu
     }
     if arguments.dry_run {
         let wanted = wanted(arguments, stdin, quorla_client::clock::wall_ms())?;
-        output.document(&well_formed(wanted.len()))?;
-        output.say(if after.is_empty() {
-            "nothing was submitted"
-        } else {
-            "nothing was submitted; the jobs of --after were not looked up"
-        });
+        output.document(&well_formed(wanted.jobs.len()))?;
+        output.say(after.dry_run_remark());
         return Ok(Exit::OK);
     }
     if arguments.from_file.is_some() && !arguments.request.has_delay() {
@@ -97,15 +98,15 @@ pub(super) async fn run(mut arguments: Submit, session: &Session, output: &Outpu
 }
 
 /// Lets jobs wait for those of `--after`, unless their lines name others.
-async fn ordered(mut wanted: Vec<Wanted>, after: &AfterFlags, connected: &Connected) -> Result<Vec<Wanted>, Fault> {
+async fn ordered(mut wanted: Wanted, after: &AfterFlags, connected: &Connected) -> Result<Wanted, Fault> {
     let after = after.find(connected).await?;
-    for wanted in wanted.iter_mut().filter(|wanted| wanted.job.after.is_empty()) {
+    for wanted in wanted.jobs.iter_mut().filter(|wanted| wanted.job.after.is_empty() && wanted.after.is_empty()) {
         wanted.job.after.clone_from(&after);
     }
     Ok(wanted)
 }
 
-fn wanted(arguments: Submit, stdin: Vec<u8>, now_ms: u64) -> Result<Vec<Wanted>, Fault> {
+fn wanted(arguments: Submit, stdin: Vec<u8>, now_ms: u64) -> Result<Wanted, Fault> {
     let job = match arguments.function {
         Some(function) => call::of(function, stdin),
         None => JobRequest::new(arguments.command).stdin(stdin),
@@ -113,24 +114,32 @@ fn wanted(arguments: Submit, stdin: Vec<u8>, now_ms: u64) -> Result<Vec<Wanted>,
     let mut job = arguments.request.apply(job, now_ms)?;
     let Some(path) = &arguments.from_file else {
         job.check().map_err(Error::from)?;
-        return Ok(vec![Wanted { line: None, job }]);
+        return Ok(Wanted { jobs: vec![GraphJob { job, after: Vec::new() }], lines: vec![None], key: None });
     };
     let key = job.idempotency_key.take();
-    let lines = from_file::read(path, &Common { defaults: Defaults::of(&job), key })?;
-    Ok(lines.into_iter().map(|line| Wanted { line: Some(line.number), job: line.job }).collect())
+    let lines = from_file::read(path, &Common { defaults: Defaults::of(&job), key: key.clone() })?;
+    let (lines, jobs) = lines.into_iter().map(|line| (Some(line.number), line.wanted)).unzip();
+    Ok(Wanted { jobs, lines, key })
 }
 
 async fn submit(
     connected: &Connected,
-    wanted: Vec<Wanted>,
+    wanted: Wanted,
     wait: bool,
     session: &Session,
     output: &Output,
 ) -> Result<Exit, Fault> {
-    let lines: Vec<Option<usize>> = wanted.iter().map(|wanted| wanted.line).collect();
+    let Wanted { jobs, lines, key } = wanted;
     let outcomes = match lines.as_slice() {
-        [None] => vec![connected.client.submit(wanted.into_iter().next().expect("there is one").job).await],
-        _ => connected.client.submit_many(wanted.into_iter().map(|wanted| wanted.job)).await,
+        [None] => vec![connected.client.submit(jobs.into_iter().next().expect("there is one").job).await],
+        _ if jobs.iter().any(|job| !job.after.is_empty()) => {
+            let ids = connected.client.submit_graph(jobs, key).await?;
+            if !wait {
+                return report_graph(connected, &ids, output);
+            }
+            ids.into_iter().map(|job_id| Ok(Submitted { job_id, existing: false })).collect()
+        }
+        _ => connected.client.submit_many(jobs.into_iter().map(|wanted| wanted.job)).await,
     };
     if let Some(last) = outcomes.iter().rev().find_map(|outcome| outcome.as_ref().ok()) {
         connected.remember(last.job_id);
@@ -165,6 +174,15 @@ fn report(lines: &[Option<usize>], outcomes: Vec<Result<Submitted, Error>>, outp
         output.of_submitted().document(&told(accepted.iter().map(shown).collect(), lines == [None]))?;
     }
     Fault::of_many("submit jobs", lines.len(), failed).map_or(Ok(Exit::OK), Err)
+}
+
+/// The cluster does not say whether a graph existed before, so this leaves out `existing`.
+fn report_graph(connected: &Connected, ids: &[JobId], output: &Output) -> Result<Exit, Fault> {
+    if let Some(last) = ids.last() {
+        connected.remember(*last);
+    }
+    let jobs = ids.iter().map(|id| (*id, "accepted".to_owned(), json!({"job_id": id})));
+    output.of_submitted().document(&told(jobs.collect(), false)).map(|()| Exit::OK)
 }
 
 fn well_formed(jobs: usize) -> Document {

@@ -11,6 +11,9 @@ pub(super) fn add_to(table: &mut Table, terms: &JobTerms) {
     for (name, value) in &terms.env {
         table.pair("env", format!("{name}={value}"));
     }
+    for (variable, name) in &terms.secrets {
+        table.pair("secret", format!("{variable}={name}"));
+    }
     table.maybe("directory", terms.working_directory.as_ref());
     table.maybe("stdin", (terms.stdin_bytes > 0).then(|| size(terms.stdin_bytes)));
     table.pair("reserves", occupied(terms));
@@ -23,6 +26,7 @@ pub(super) fn add_to(table: &mut Table, terms: &JobTerms) {
         let how = if *when == When::Success { String::new() } else { format!(" ({when})") };
         table.pair("after", format!("{job}{how}"));
     }
+    table.maybe("notify", terms.notify.as_ref());
     table.maybe("restart", (terms.restart != Restart::OnFailure).then_some(terms.restart.as_str()));
     table.maybe("retry", (terms.retry != usual.retry).then(|| retry(&terms.retry)));
     let timeouts = &terms.timeouts;
@@ -112,6 +116,8 @@ mod tests {
             restart: Restart::default(),
             key: None,
             after: Vec::new(),
+            secrets: Default::default(),
+            notify: None,
         }
     }
 
@@ -158,6 +164,8 @@ mod tests {
             restart: Restart::Never,
             key: Some("ann".into()),
             after: vec![After { job: JobId::from_parts(1, 1), when: When::Failure }],
+            secrets: Default::default(),
+            notify: None,
         };
         let shown = rows(&terms);
         for row in [

@@ -1,10 +1,10 @@
 //! The steps of a job, and their steps, as rows of `quorla job info`.
 
 use futures::{FutureExt as _, future::BoxFuture};
-use quorla_client::{Client, Error, JobId, StepView};
+use quorla_client::{Client, Error, JobId, JobSummary, RunStepState, RunStepView, StepView};
 
 use super::{rows::took, show::stands};
-use crate::output::Table;
+use crate::output::{Table, date};
 
 /// Steps that are shown; `GET /v1/jobs/ID/steps` lists all.
 const ROWS_MAX: usize = 200;
@@ -23,6 +23,23 @@ pub(super) async fn add_to(table: &mut Table, client: &Client, job: JobId) -> Re
     Ok(())
 }
 
+/// Adds a row for each step of a run of a definition.
+pub(super) fn add_run_steps(table: &mut Table, steps: &[RunStepView]) {
+    for step in steps {
+        let words = match (step.state, &step.job) {
+            (RunStepState::Pending, _) => "pending".to_owned(),
+            (RunStepState::Skipped, _) => "skipped".to_owned(),
+            (_, Some(job)) => describe(job),
+            (RunStepState::Started, None) => "started".to_owned(),
+            (RunStepState::Succeeded, None) => "succeeded".to_owned(),
+            (RunStepState::Failed, None) => "failed".to_owned(),
+            (RunStepState::Cancelled, None) => "cancelled".to_owned(),
+        };
+        let reason = step.reason.as_ref().map_or_else(String::new, |reason| format!(" ({reason})"));
+        table.pair(&format!("step {}", step.name), format!("{words}{reason}"));
+    }
+}
+
 fn gather<'a>(
     client: &'a Client,
     job: JobId,
@@ -34,7 +51,7 @@ fn gather<'a>(
         while let Some(number) = from.filter(|_| rows.len() <= ROWS_MAX) {
             let page = client.steps(job, number).await?;
             for step in page.steps {
-                rows.push((name(&step, level), describe(&step)));
+                rows.push((name(&step, level), describe(&step.job)));
                 if step.steps > 0 && rows.len() <= ROWS_MAX {
                     gather(client, step.job.id, level + 1, rows).await?;
                 }
@@ -52,11 +69,16 @@ fn name(step: &StepView, level: usize) -> String {
     format!("{}step {}{number}", "  ".repeat(level), step.name)
 }
 
-fn describe(step: &StepView) -> String {
-    let job = &step.job;
-    let time = match (job.started_ms, job.ended_ms) {
-        (Some(_), Some(_)) => format!(", took {}", took(job.started_ms, job.ended_ms)),
-        _ => String::new(),
-    };
-    format!("{}{time}, job {}", stands(job.phase, job.state), job.id)
+fn describe(job: &JobSummary) -> String {
+    let mut words = vec![stands(job.phase, job.state)];
+    words.extend(job.exit_code.filter(|code| *code != 0).map(|code| format!("exit code {code}")));
+    words.extend(job.tasks.map(|tasks| format!("{} of {} tasks succeeded", tasks.succeeded, tasks.all())));
+    // An array has no start time of its own.
+    let started_ms = job.started_ms.or(job.tasks.map(|_| job.submitted_ms));
+    match (started_ms, job.ended_ms) {
+        (Some(_), Some(_)) => words.push(format!("took {}", took(started_ms, job.ended_ms))),
+        (Some(started_ms), None) => words.push(format!("started {}", date(started_ms))),
+        (None, _) => {}
+    }
+    format!("{}, job {}", words.join(", "), job.id)
 }

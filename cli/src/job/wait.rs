@@ -49,6 +49,23 @@ pub(super) async fn run(arguments: &Wait, session: &Session, output: &Output) ->
     until_ended(&connected.client, &jobs, arguments.timeout, output).await
 }
 
+/// Prints a job that was just accepted, or with `wait`, how it ends. `job` is its id, a text for people and a JSON value.
+pub(crate) async fn accepted(
+    client: &Client,
+    job: (JobId, String, Value),
+    wait: bool,
+    session: &Session,
+    output: &Output,
+) -> Result<Exit, Fault> {
+    if !wait {
+        return printed(&output.of_submitted(), &told(vec![job], true), Exit::OK);
+    }
+    let (id, words, _) = job;
+    output.say(format!("job {id}: {words}"));
+    let waited = session.patiently(&format!("wait for job {id}"), until_ended(client, &[id], None, output)).await;
+    with_reason(client, id, waited).await
+}
+
 /// Waits for all jobs and shows how they ended. The exit code is that of the first job, in the given order, that did
 /// not succeed.
 pub(super) async fn until_ended(

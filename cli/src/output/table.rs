@@ -36,6 +36,11 @@ impl Table {
         }
     }
 
+    /// Removes the pairs with this name.
+    pub(crate) fn remove(&mut self, name: &str) {
+        self.rows.retain(|row| row.first().is_none_or(|first| first != name));
+    }
+
     pub(crate) fn render(&self, on_terminal: bool, colours: bool) -> String {
         if on_terminal { self.aligned(colours) } else { self.separated() }
     }

@@ -9,6 +9,11 @@ pub(crate) fn date(ms: u64) -> String {
     local(ms).strftime("%Y-%m-%d %H:%M:%S%:z").to_string()
 }
 
+/// `2026-11-21 01:24:11Z`, from milliseconds since 1970.
+pub(crate) fn date_in_utc(ms: u64) -> String {
+    local(ms).timestamp().to_zoned_datetime(TimeZone::UTC).strftime("%Y-%m-%d %H:%M:%SZ").to_string()
+}
+
 /// `2026-11-21 10:24:11.007+09:00`, from milliseconds since 1970.
 pub(crate) fn date_with_ms(ms: u64) -> String {
     local(ms).strftime("%Y-%m-%d %H:%M:%S%.3f%:z").to_string()

@@ -1,4 +1,4 @@
-//! The job that a command names: by its id, a unique prefix of it, its name, or `last`.
+//! The job that a command names: by its id, a unique prefix of it, its name, or `last`; a step of a run as `RUN/STEP`.
 
 use quorla_client::JobId;
 
@@ -12,18 +12,42 @@ const LAST: &str = "last";
 impl Connected {
     /// Finds a job: the last one, or what [`quorla_client::Client::resolve`] finds.
     pub(crate) async fn job(&self, text: &str) -> Result<JobId, Fault> {
-        match after_last(text) {
-            Some(index) => self.last_job(index).await,
-            None => Ok(self.client.resolve(text).await?),
-        }
+        self.job_or_step(text, false).await
     }
 
     /// As [`Self::job`], for a command that changes the job. It refuses a name or prefix that is also the name of
     /// another job which has not ended.
     pub(crate) async fn job_to_change(&self, text: &str) -> Result<JobId, Fault> {
+        self.job_or_step(text, true).await
+    }
+
+    /// `nightly/fetch` is the name of a job. `last/fetch` and `3f2k/fetch` are not, and are looked up in the run.
+    async fn job_or_step(&self, text: &str, to_change: bool) -> Result<JobId, Fault> {
+        let unknown = match self.find(text, to_change).await {
+            Err(fault) if fault.exit == Exit::NOT_FOUND => fault,
+            found => return found,
+        };
+        let Some((run, rest)) = text.split_once('/') else { return Err(unknown) };
+        let Ok(run) = self.find(run, to_change).await else { return Err(unknown) };
+        let steps = self.client.info(run).await?.run_steps;
+        if steps.is_empty() {
+            return Err(unknown);
+        }
+        let (name, index) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+        let why = match steps.iter().find(|step| step.name == name).map(|step| &step.job) {
+            Some(Some(job)) => return self.find(&format!("{}{index}", job.id), false).await,
+            Some(None) => "this step has not run, or its job is no longer kept",
+            None => "the run has no such step",
+        };
+        Err(Fault::new(Exit::NOT_FOUND, "not_found", format!("find the job {text:?}: {why}"))
+            .hint(format!("See the steps of the run: quorla job info {}", run.short())))
+    }
+
+    async fn find(&self, text: &str, to_change: bool) -> Result<JobId, Fault> {
         match after_last(text) {
             Some(index) => self.last_job(index).await,
-            None => Ok(self.client.resolve_to_change(text).await?),
+            None if to_change => Ok(self.client.resolve_to_change(text).await?),
+            None => Ok(self.client.resolve(text).await?),
         }
     }
 

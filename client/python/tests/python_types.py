@@ -14,7 +14,21 @@ from cluster import Cluster
 from openapi import Schema, alternatives, references
 
 FILE = Path(__file__).parents[1] / "src/quorla/types.py"
-RECEIVED = ["JobView", "JobSummary", "StepRun", "AttemptView", "Progress", "Function", "EventView", "QueueView"]
+RECEIVED = [
+    "JobView",
+    "JobSummary",
+    "StepRun",
+    "AttemptView",
+    "Progress",
+    "Function",
+    "EventView",
+    "QueueView",
+    "RunStepView",
+    "DefinitionApplied",
+    "DefinitionSummary",
+    "EventPublished",
+    "SecretView",
+]
 """Types of the document that become classes. Fields of all other object types are plain dictionaries."""
 ARGUMENTS = {"command", "function"}
 """Fields of a job that are arguments of `quorla.job` and `quorla.call`, and therefore no options."""

@@ -259,3 +259,21 @@ def test_what_functions_print_is_in_the_logs_of_their_jobs(cluster: Cluster, cli
         assert printed == ("stderr", ("x" * 20_000 + "\nthat was it\n")[-16 * 1024 :])
         pair = [client.submit(quorla.call("repeat", word)) for word in ("one", "two")]
         assert [logs(job)[0] for job in pair] == [("stderr", "one\n" * 50), ("stderr", "two\n" * 50)]
+
+
+def test_a_secret_reaches_its_job_and_no_answer(cluster: Cluster, client: quorla.Client) -> None:
+    assert client.set_secret("pin", "73914628") == 1
+    user = quorla.Client(cluster.url, cluster.quorla("token", "create").strip())
+    assert [secret["name"] for secret in user.secrets()] == ["pin"]
+    job = user.submit(["sh", "-c", "echo $PIN $((PIN % 1000))"], secrets={"PIN": "pin"})
+    assert [piece.data for piece in user.follow(job) if isinstance(piece, quorla.Output)] == [b"*** 628\n"]
+    with pytest.raises(quorla.Refused, match="does not have the form") as refused:
+        client.ask("POST", "/v1/secrets/pin", {"value": 73914628})
+    assert "73914628" not in str(refused.value)
+    with pytest.raises(quorla.Refused, match="only for commands"):
+        user.call("double", 1, secrets={"PIN": "pin"})
+    with pytest.raises(quorla.Refused) as refused:
+        user.remove_secret("pin")
+    assert refused.value.code == "denied"
+    client.remove_secret("pin")
+    assert user.secrets() == []

@@ -7,7 +7,9 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use quorla_api::codec::encode_body;
 use quorla_api::limits::{RUN_BYTES_MAX, SUBMIT_MANY_BYTES_TARGET, SUBMIT_MANY_IN_FLIGHT_MAX, SUBMIT_MANY_JOBS_MAX};
-use quorla_api::{ErrorBody, ErrorCode, JobId, JobRequest, JobView, Reply, Request, Submit, Submitted};
+use quorla_api::{
+    ErrorBody, ErrorCode, GraphJob, JobId, JobRequest, JobView, Reply, Request, Submit, SubmitGraph, Submitted,
+};
 
 use super::{Client, call_for, foreign, words};
 use crate::clock::Stopwatch;
@@ -66,6 +68,19 @@ impl Client {
         let sent = batches(submits).into_iter().map(|batch| self.submit_batch(batch, &together));
         let outcomes = futures::stream::iter(sent).buffered(SUBMIT_MANY_IN_FLIGHT_MAX);
         outcomes.collect::<Vec<_>>().await.into_iter().flatten().collect()
+    }
+
+    /// Submits jobs of which later ones wait for earlier ones: all of them, or none. Returns their ids, in the same order.
+    ///
+    /// # Errors
+    /// As [`Client::submit`].
+    pub async fn submit_graph(
+        &self,
+        jobs: Vec<GraphJob>,
+        idempotency_key: Option<String>,
+    ) -> Result<Vec<JobId>, Error> {
+        let request = Request::SubmitGraph(SubmitGraph { request_id: self.draw_request_id(), jobs, idempotency_key });
+        call_for!(self, request, None, Reply::GraphSubmitted).map(|submitted| submitted.job_ids)
     }
 
     /// Submits a job and waits for its end, however long that takes. One that ends soon takes one request.

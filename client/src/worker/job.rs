@@ -1,17 +1,20 @@
 //! A call as its function has it: the input, who it is, and the way back for progress and for the word to stop.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use quorla_api::{Call, JobId, RequestId};
+use quorla_api::{Call, EventPublished, JobId, RequestId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use sha2::{Digest as _, Sha256};
 use tokio::sync::watch;
 
 use super::failure::Failure;
 use super::memory::Memory;
 use super::progress::Words;
 use super::writer::Writer;
-use crate::client::Client;
+use crate::client::{Client, PublishTerms};
+use crate::token::hex;
 
 /// What a function is called with.
 #[derive(Debug)]
@@ -19,6 +22,8 @@ pub struct Job<I> {
     /// What the caller gave.
     pub input: I,
     pub(crate) ticket: Ticket,
+    /// How often this attempt has published each event, by the digest of its name and input.
+    published: Mutex<BTreeMap<String, u32>>,
 }
 
 /// A call without its input.
@@ -37,6 +42,10 @@ pub(crate) struct Ticket {
 }
 
 impl<I> Job<I> {
+    pub(super) fn new(input: I, ticket: Ticket) -> Self {
+        Self { input, ticket, published: Mutex::default() }
+    }
+
     /// The job that this is an attempt of.
     #[must_use]
     pub const fn id(&self) -> JobId {
@@ -111,6 +120,31 @@ impl<I> Job<I> {
     /// Adds to the output of the job. Whoever follows it gets this at once.
     pub async fn write(&self, output: impl AsRef<[u8]> + Send + Sync) {
         self.ticket.writer.write(output.as_ref()).await;
+    }
+
+    /// Publishes an event with this input as JSON. It does not start the definition that created this job. If the function
+    /// begins again and repeats the event with the same input, that has no effect, as long as idempotency keys are remembered.
+    ///
+    /// # Errors
+    /// [`Failure::UNFIT`] if the input can't be written as JSON; as [`Client::publish`].
+    pub async fn publish(&self, event: &str, input: &(impl Serialize + ?Sized)) -> Result<EventPublished, Failure> {
+        let unfit =
+            |error| Failure::with_code(Failure::UNFIT, format!("write the input of the event {event}: {error}"));
+        let mut input = serde_json::to_value(input).map_err(unfit)?;
+        // The order of a hash map differs between attempts.
+        input.sort_all_objects();
+        let input = input.to_string();
+        let terms = PublishTerms { from: Some(self.id()), idempotency_key: Some(self.next_key(event, &input)) };
+        Ok(self.ticket.writer.client().publish_with(event, input.into_bytes(), terms).await?)
+    }
+
+    /// The idempotency key of an event, which is the same in each attempt.
+    fn next_key(&self, event: &str, input: &str) -> String {
+        let digest = hex(&Sha256::digest(format!("{event} {input}")));
+        let mut published = self.published.lock().unwrap_or_else(PoisonError::into_inner);
+        let count = published.entry(digest.clone()).or_default();
+        *count += 1;
+        format!("{}-{digest}-{count}", self.id())
     }
 
     /// Tells how far the call is: the share that is done, from 0 to 1 (NaN where that is not known), and a word for people, of

@@ -66,7 +66,7 @@ where
     A: Future<Output = Result<O, E>>,
 {
     let input = read(&input)?;
-    match body(Job { input, ticket }).await {
+    match body(Job::new(input, ticket)).await {
         Ok(result) => write(&result),
         Err(failure) => Err(failure.into()),
     }

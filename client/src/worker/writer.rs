@@ -52,6 +52,10 @@ impl Writer {
         Self(Arc::new(Inner { client, worker, job, fence, awaited, sent: Mutex::default() }))
     }
 
+    pub(super) fn client(&self) -> &Client {
+        &self.0.client
+    }
+
     /// Adds to the output, unless the function only repeats what it did before.
     pub(super) async fn write(&self, output: &[u8]) {
         if !self.repeats() {

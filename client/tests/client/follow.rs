@@ -61,6 +61,8 @@ pub(crate) fn ended() -> Box<JobView> {
         step_of: None,
         steps: 0,
         question: None,
+        origin: None,
+        run_steps: Vec::new(),
     })
 }
 

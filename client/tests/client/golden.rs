@@ -7,9 +7,11 @@ use std::fmt::Debug;
 
 use quorla_client::codec::{decode_body, encode_body};
 use quorla_client::{
-    AttemptOutcome, CallOutcome, ErrorBody, ErrorCode, GapReason, JobRequest, JobState, JobTimeout, KillSignal,
-    ListOrder, MemberRole, MemberWish, NodeDisk, NodeRole, NodeState, OutputStream, RejectionReason, Reply, Request,
-    Response, RootState, ScarceResource, TaskSet, TokenRole, WorkOrder,
+    AttemptOutcome, CallOutcome, Cause, DefinitionChange, DefinitionReply, DefinitionRequest, ErrorBody, ErrorCode,
+    GapReason, HookScheme, JobRequest, JobState, JobTimeout, KillSignal, ListOrder, MemberRole, MemberWish, NodeDisk,
+    NodeRole, NodeState, Noted, NotificationState, NotificationView, OutputStream, RejectionReason, Reply, Request,
+    Response, ResultTest, RootState, RunStepState, ScarceResource, SkipReason, TaskSet, Times, TokenRole, Trigger,
+    WorkOrder,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -53,7 +55,7 @@ fn a_job_with_counted_resources_keeps_its_bytes() {
     job.counted_resources = "gpu=2".parse().unwrap();
     let found: String = encode_body(&job).unwrap().iter().map(|byte| format!("{byte:02x}")).collect();
     let expected = "ff02010161000764656661756c743200000000000100000000000000000101fbe803fb60ea14000000000000fb1027fb00200000\
-                    00010367707502000000";
+                    000103677075020000000000";
     assert_eq!(found, expected);
 }
 
@@ -89,6 +91,19 @@ fn words_inside_of_them_keep_their_bytes() {
         "MemberWish" => list::<MemberWish>(line),
         "CallOutcome" => list::<CallOutcome>(line),
         "WorkOrder" => list::<WorkOrder>(line),
+        "DefinitionRequest" => list::<DefinitionRequest>(line),
+        "DefinitionReply" => list::<DefinitionReply>(line),
+        "DefinitionChange" => list::<DefinitionChange>(line),
+        "Trigger" => list::<Trigger>(line),
+        "Times" => list::<Times>(line),
+        "HookScheme" => list::<HookScheme>(line),
+        "ResultTest" => list::<ResultTest>(line),
+        "Cause" => list::<Cause>(line),
+        "Noted" => list::<Noted>(line),
+        "SkipReason" => list::<SkipReason>(line),
+        "RunStepState" => list::<RunStepState>(line),
+        "NotificationState" => list::<NotificationState>(line),
+        "NotificationView" => check::<NotificationView>(line),
         other => panic!("nothing checks {other}"),
     };
     same(&WORDS.lines().filter_map(check).collect::<Vec<_>>());

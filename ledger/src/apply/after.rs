@@ -4,16 +4,19 @@ use std::mem::take;
 
 use crate::{
     apply::transaction::Transaction,
+    array::ArrayState,
     defect::Defect,
+    event::Event,
     ids::JobId,
     ledger::Records,
     limits::{DEPENDENCIES_MAX, DEPENDENTS_RELEASED_MAX},
     record::{JobRecord, JobState},
     reply::Refusal,
     spec::{After, JobSpec, When, check::SpecFault},
+    units::Millis,
 };
 
-/// Steps and arrays can't wait for other jobs: a program orders its steps itself, and a step that waits for its own requester
+/// Steps can't wait for other jobs: a program orders its steps itself, and a step that waits for its own requester
 /// would never start.
 pub(crate) fn check_waits_for_none(spec: &JobSpec) -> Result<(), Refusal> {
     if spec.after.is_empty() { Ok(()) } else { Err(Refusal::SpecIsInvalid(SpecFault::AfterIsInvalid)) }
@@ -43,10 +46,7 @@ impl<R: Records> Transaction<'_, R> {
     /// Looks at some of the jobs that wait for one which has just ended.
     pub(crate) fn release_some(&mut self, ended: JobId) {
         let released: Vec<JobId> = self.hot().dependents.released_by(ended).take(DEPENDENTS_RELEASED_MAX).collect();
-        for job in released {
-            let record = self.live_job(job).expect("R5: a job that waits is live");
-            self.fire(record);
-        }
+        released.into_iter().for_each(|job| self.look_again(job));
     }
 
     /// Returns a job that may start, because all jobs in its `after` have ended in the required way. If one of them has ended in
@@ -74,13 +74,35 @@ impl<R: Records> Transaction<'_, R> {
         None
     }
 
+    /// Opens a new or blocked array, unless it has to wait for a time or for other jobs, or is skipped.
+    pub(super) fn open_array(&mut self, id: JobId, after: Vec<After>, not_before_ms: Option<u64>) {
+        let now = self.now();
+        let (open, ended): (Vec<After>, Vec<After>) =
+            after.into_iter().partition(|after| self.hot().is_live(after.job));
+        let unmet = ended.into_iter().find(|after| !self.is_met(*after));
+        let is_free = open.is_empty() && unmet.is_none();
+        let until = not_before_ms.map(Millis).filter(|until| *until > now);
+        self.hot_mut().set_awaited(id, open.iter().map(|after| after.job).collect());
+        self.change_array(id, |progress| {
+            (progress.after, progress.unmet) = (open, unmet);
+            if is_free {
+                progress.state = until.map_or(ArrayState::Open { since: now }, |until| ArrayState::Delayed { until });
+            }
+        });
+        if unmet.is_some() {
+            self.close_array(id, None);
+        } else if is_free && until.is_none() {
+            self.happen(Event::JobQueued(id));
+        }
+    }
+
     /// Whether a job or an array has ended in the required way.
     fn is_met(&self, after: After) -> bool {
         after.when == When::End || self.ended_with(after.job) == Some(after.when)
     }
 
     /// None if it was cancelled.
-    fn ended_with(&self, job: JobId) -> Option<When> {
+    pub(super) fn ended_with(&self, job: JobId) -> Option<When> {
         if job.is_array() {
             let counts = self.kept_array(job)?.progress.counts;
             return match (counts.unsucceeded(), counts.failed + counts.deadline_exceeded) {

@@ -1,23 +1,23 @@
-//! Arrays come in, are called off, and end with their last task: `SubmitArray`, and `Retry` and `Cancel` of an array.
+//! Accepts arrays: new ones, retries of ended ones, and steps of runs. `array_end.rs` ends them.
 
 use crate::{
     apply::{
         Outcome,
-        after::check_waits_for_none,
         job::check_kind,
-        request::{self, Seen},
+        request::{self, OwnRequest, Seen},
+        retry::Repetition,
         transaction::{Transaction, len},
     },
-    array::{self, ArrayProgress, ArrayRecord, ArrayState, Closed, Kept, TaskCounts, TaskPage},
+    array::{self, ArrayProgress, ArrayRecord, ArrayState, Kept, TaskCounts, TaskPage},
     codec,
     command::{Request, SubmitArray, Tasks},
     event::Event,
     ids::JobId,
     ledger::Records,
-    limits::{ARRAYS_MAX, LIVE_TASKS_MAX, Limit, TASKS_STOPPED_MAX},
-    outcome::{Deadline, StopCause},
+    limits::{ARRAYS_MAX, LIVE_TASKS_MAX, Limit},
     record::Stored,
     reply::{Refusal, Reply},
+    run::StepTasks,
     spec::{
         JobSpec,
         check::{SpecFault, within},
@@ -53,6 +53,7 @@ impl<R: Records> Transaction<'_, R> {
             self.give_up_upload(request);
             return Ok(reply);
         }
+        self.check_after(spec)?;
         let (first, last, upload) = match tasks {
             Tasks::Range { first, last } => (*first, *last, None),
             Tasks::Items { count, digest } => (0, count - 1, Some(self.complete_upload(request, *count, digest)?)),
@@ -83,17 +84,14 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     /// Accepts an array of those tasks of an ended one that did not succeed.
-    pub(crate) fn retry_array(&mut self, request: &Request, digest: request::Digest, of: JobId, seed: u64) -> Outcome {
-        if self.hot().arrays.find(of).is_some() {
-            return Err(Refusal::JobIsLive);
-        }
+    pub(super) fn retry_array(&mut self, again: Repetition<'_>) -> Outcome {
+        let Repetition { request, digest, of, spec, seed } = again;
         let Kept { record, progress } = self.kept_array(of).ok_or(Refusal::JobIsUnknown)?;
         let tasks = progress.counts.unsucceeded();
         if tasks == 0 {
             return Err(Refusal::NothingToRetry);
         }
-        let mut spec: JobSpec = self.read(&tables::spec(of)).expect("a specification is kept with its array");
-        spec.not_before_ms = None;
+        check_widest(&spec, record.item_bytes_max).map_err(Refusal::SpecIsInvalid)?;
         let ArrayRecord { first, last, running_max, items_of, item_bytes_max, .. } = record;
         let reply = self.accept_array(NewArray {
             request,
@@ -120,60 +118,24 @@ impl<R: Records> Transaction<'_, R> {
         Ok(reply)
     }
 
-    pub(crate) fn cancel_array(&mut self, id: JobId, reason: Option<String>) -> Result<(), Refusal> {
-        let Some(array) = self.hot().arrays.find(id) else {
-            let Kept { progress, .. } = self.kept_array(id).ok_or(Refusal::JobIsUnknown)?;
-            let at = progress.ended_at().expect("an array that is not live has ended");
-            return Err(Refusal::JobHasEnded(progress.end(at)));
-        };
-        if array.progress.cancelled {
-            return Ok(());
-        }
-        let first = array.record.first;
-        self.change_array(id, |progress| {
-            (progress.cancelled, progress.cancel_reason, progress.stop_from) = (true, reason, Some(first));
-        });
-        self.close_array(id, None);
-        self.stop_some(id);
-        Ok(())
-    }
-
-    /// Goes on where a cancellation or an earlier command of this kind ended.
-    pub(crate) fn stop_tasks(&mut self, id: JobId) -> Outcome {
-        let array = self.hot().arrays.find(id).ok_or(Refusal::JobIsUnknown)?;
-        if array.progress.stop_from.is_none() {
-            return Err(Refusal::ArrayIsNotStopping);
-        }
-        let tasks = self.stop_some(id);
-        let more = self.hot().arrays.find(id).is_some_and(|array| array.progress.stop_from.is_some());
-        Ok(Reply::TasksStopped { tasks, more })
-    }
-
-    pub(crate) fn fire_array(&mut self, id: JobId) {
-        let now = self.now();
-        let array = self.hot().arrays.find(id).expect("R5: a timer belongs to a live array");
-        let whole = array.record.timeouts.job_ms.map(|ms| array.record.submitted_at.after(Millis(ms)));
-        if whole.is_some_and(|deadline| deadline <= now) {
-            return self.close_array(id, Some(Deadline::Job));
-        }
-        if !matches!(array.progress.state, ArrayState::Delayed { .. }) {
-            return self.close_array(id, Some(Deadline::Queue));
-        }
-        self.change_array(id, |progress| progress.state = ArrayState::Open { since: now });
-        self.happen(Event::JobQueued(id));
-    }
-
-    /// Writes what this command changed of arrays, and ends those whose last task has ended.
-    pub(crate) fn save_arrays(&mut self) {
-        for id in std::mem::take(&mut self.arrays_changed) {
-            let array = self.hot().arrays.find(id).expect("arrays leave the hot state here only");
-            if array.progress.counts.live() == 0 {
-                self.end_array(id);
-            } else {
-                let bytes = codec::encode(&Stored::V1(&array.progress));
-                self.put_bytes(tables::live_array(id), bytes);
-            }
-        }
+    /// Accepts the array of a step.
+    pub(super) fn accept_range(&mut self, own: &OwnRequest, spec: JobSpec, tasks: StepTasks) -> Outcome {
+        let StepTasks { first, last, running_max } = tasks;
+        self.accept_array(NewArray {
+            request: &own.request,
+            digest: own.digest,
+            spec,
+            seed: own.seed,
+            retry_of: None,
+            first,
+            last,
+            tasks: last - first + 1,
+            running_max,
+            items_of: None,
+            item_bytes_max: digits(last),
+            item_bytes: Bytes(0),
+            holed: false,
+        })
     }
 
     fn accept_array(&mut self, new: NewArray<'_>) -> Outcome {
@@ -189,71 +151,18 @@ impl<R: Records> Transaction<'_, R> {
         self.meta().order += 1;
         let order = self.meta().order;
         let first_event = self.happen(Event::JobSubmitted(id));
-        let state = match spec.not_before_ms.map(Millis) {
-            Some(until) if until > now => ArrayState::Delayed { until },
-            _ => ArrayState::Open { since: now },
-        };
-        if matches!(state, ArrayState::Open { .. }) {
-            self.happen(Event::JobQueued(id));
-        }
+        let (after, not_before_ms) = (spec.after.clone(), spec.not_before_ms);
+        let state = ArrayState::Blocked { since: now };
         let progress = ArrayProgress::fresh(&new, state, Bytes(len(&bytes).0 + new.item_bytes.0));
         let (request, digest) = (new.request, new.digest);
         let record = new.record(order, now, first_event);
         self.put(tables::array(id), &record);
         self.put_bytes(tables::spec(id), bytes);
         self.hot_mut().put_array(record, progress);
-        self.arrays_changed.insert(id);
+        self.open_array(id, after, not_before_ms);
         let reply = Reply::Submitted { job: id };
         self.remember(request, digest, &reply);
         Ok(reply)
-    }
-
-    /// What waits for a first place ends, all together.
-    fn close_array(&mut self, id: JobId, deadline: Option<Deadline>) {
-        let at = self.now();
-        let tasks = self.change_array(id, |progress| {
-            let waiting = std::mem::take(&mut progress.counts.waiting);
-            match deadline {
-                Some(_) => progress.counts.deadline_exceeded += waiting,
-                None => progress.counts.cancelled += waiting,
-            }
-            if waiting > 0 {
-                progress.closed = Some(Closed { at, deadline });
-            }
-            waiting
-        });
-        if tasks > 0 {
-            self.happen(Event::TasksClosed { array: id, tasks, deadline });
-        }
-    }
-
-    fn stop_some(&mut self, id: JobId) -> u32 {
-        let array = self.hot().arrays.find(id).expect("the caller looked");
-        let from = array.progress.stop_from.expect("the caller looked");
-        let tasks = self.hot().live_tasks(id, from).take(TASKS_STOPPED_MAX);
-        let tasks: Vec<JobId> = tasks.map(|(task, _)| task).collect();
-        for &task in &tasks {
-            let record = self.live_job(task).expect("R5: hot tasks live");
-            self.call_off(record, StopCause::Cancel);
-        }
-        let last = tasks.last().filter(|_| tasks.len() == TASKS_STOPPED_MAX);
-        let next = last.and_then(|task| task.of_task()).map(|(_, index)| index + 1);
-        self.change_array(id, |progress| progress.stop_from = next);
-        u32::try_from(tasks.len()).expect("bounded above")
-    }
-
-    fn end_array(&mut self, id: JobId) {
-        let (record, mut progress) = self.hot_mut().remove_array(id);
-        self.hot_mut().release_dependents(id);
-        let at = self.now();
-        progress.state = ArrayState::Ended { at };
-        progress.stop_from = None;
-        self.delete(tables::live_array(id));
-        self.put(tables::ended_array(id), &progress);
-        self.put_key(tables::array_ended_at(at, id));
-        self.meta().live_bytes.0 -= progress.kept_bytes.0;
-        self.count_ended_array(record.tasks, &progress);
-        self.happen(Event::JobEnded(id));
     }
 
     /// The tasks of one page that a retry leaves out.
@@ -274,46 +183,6 @@ impl<R: Records> Transaction<'_, R> {
 
     pub(crate) fn kept_array(&self, id: JobId) -> Option<Kept> {
         array::kept(&|key| self.read_bytes(key), id)
-    }
-
-    /// One more or less reads the items of an ended array. While anybody does, retention does not walk past it: as many as
-    /// there are, they keep nothing younger, and do not count.
-    pub(crate) fn lend_items(&mut self, owner: JobId, change: impl FnOnce(u32) -> u32) {
-        let key = tables::ended_array(owner);
-        let mut progress: ArrayProgress = self.read(&key).expect("an array is kept as long as its items are read");
-        let at = progress.ended_at().expect("only what has ended is retried");
-        let before = progress.borrowers;
-        progress.borrowers = change(before);
-        let tasks = || self.read::<ArrayRecord>(&tables::array(owner)).expect("an array's record goes last").tasks;
-        match (before, progress.borrowers) {
-            (0, 1..) => {
-                let tasks = tasks();
-                self.delete(tables::array_ended_at(at, owner));
-                self.discount_ended_array(tasks, &progress);
-            }
-            (1.., 0) => {
-                let tasks = tasks();
-                self.put_key(tables::array_ended_at(at, owner));
-                self.count_ended_array(tasks, &progress);
-            }
-            _ => {}
-        }
-        self.put(key, &progress);
-    }
-
-    /// Counts an ended array for the bounds of retention.
-    fn count_ended_array(&mut self, tasks: u32, progress: &ArrayProgress) {
-        let meta = self.meta();
-        meta.ended_arrays += 1;
-        meta.ended_tasks += u64::from(tasks);
-        meta.ended_array_bytes.0 += progress.kept_bytes.0;
-    }
-
-    pub(crate) fn discount_ended_array(&mut self, tasks: u32, progress: &ArrayProgress) {
-        let meta = self.meta();
-        meta.ended_arrays -= 1;
-        meta.ended_tasks -= u64::from(tasks);
-        meta.ended_array_bytes.0 -= progress.kept_bytes.0;
     }
 }
 
@@ -340,6 +209,7 @@ impl NewArray<'_> {
             running_max: self.running_max,
             items_of: self.items_of,
             item_bytes_max: self.item_bytes_max,
+            run: spec.origin.and_then(|origin| origin.run),
         }
     }
 }
@@ -362,6 +232,8 @@ impl ArrayProgress {
             tail_bytes: Bytes(0),
             borrowers: 0,
             paused: None,
+            after: Vec::new(),
+            unmet: None,
         }
     }
 }
@@ -369,15 +241,27 @@ impl ArrayProgress {
 /// Everything about an array's submission that needs no state.
 pub(crate) fn check(submit: &SubmitArray) -> Result<(), Refusal> {
     check_kind(submit.request.id.is_array())?;
-    check_waits_for_none(&submit.spec)?;
     submit.spec.check().map_err(Refusal::SpecIsInvalid)?;
-    let (is_empty, end) = match submit.tasks {
+    check_tasks(&submit.spec, &submit.tasks, submit.running_max)
+}
+
+/// The same for the array of a step, whose specification is checked already.
+pub(super) fn check_range(spec: &JobSpec, StepTasks { first, last, running_max }: StepTasks) -> Result<(), Refusal> {
+    check_tasks(spec, &Tasks::Range { first, last }, running_max)?;
+    check_widest(spec, digits(last)).map_err(Refusal::SpecIsInvalid)
+}
+
+fn check_tasks(spec: &JobSpec, tasks: &Tasks, running_max: Option<u32>) -> Result<(), Refusal> {
+    let (is_empty, end) = match *tasks {
         Tasks::Range { first, last } => (first > last, u64::from(last) + 1),
         Tasks::Items { count, .. } => (count == 0, u64::from(count)),
     };
     let fault = if is_empty {
         Some(SpecFault::TasksAreEmpty)
-    } else if submit.running_max == Some(0) {
+    } else if spec.notify.is_some() {
+        // R8: the end of a node can end 160 arrays, and has no room for another record of each.
+        Some(SpecFault::ArrayNotifies)
+    } else if running_max == Some(0) {
         Some(SpecFault::RunningIsZero)
     } else {
         within(Limit::Tasks, end).err()

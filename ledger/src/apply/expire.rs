@@ -89,6 +89,8 @@ impl<R: Records> Transaction<'_, R> {
         self.delete(tables::ended(job));
         self.delete(tables::spec(job));
         self.forget_call(record);
+        self.forget_notification(record);
+        self.forget_run(record);
         for attempt in &record.attempts {
             self.delete(tables::tails(job, attempt.placed.fence));
         }

@@ -1,4 +1,4 @@
-//! Jobs come in and are called off: `Submit`, `Retry`, `Cancel`.
+//! Jobs come in and are called off: `Submit`, `Cancel`.
 
 use crate::{
     apply::{
@@ -37,6 +37,23 @@ pub(crate) struct NewJob<'a> {
     pub(crate) extras: Option<Box<JobExtras>>,
 }
 
+/// When a new job gets its place.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Placement {
+    /// In this command, if no waiting job could use that place.
+    AtOnce,
+    /// Later. Starting a job can touch many records, too many for a command that accepts several jobs (R8).
+    ByPlanner,
+}
+
+impl<'a> NewJob<'a> {
+    /// A job of the principal that asks, which repeats no other and is no step.
+    pub(crate) fn new(request: &'a Request, digest: request::Digest, spec: &'a JobSpec, seed: u64) -> Self {
+        let bytes = codec::encode(&Stored::V1(spec));
+        Self { request, submitter: request.principal, digest, spec, bytes, seed, retry_of: None, extras: None }
+    }
+}
+
 impl<R: Records> Transaction<'_, R> {
     pub(crate) fn submit(&mut self, submit: Submit) -> Outcome {
         let Submit { request, spec, seed } = submit;
@@ -52,40 +69,10 @@ impl<R: Records> Transaction<'_, R> {
         }
         self.check_after(&spec)?;
         let (request, spec, submitter) = (&request, &spec, request.principal);
-        self.accept(NewJob { request, submitter, digest, spec, bytes, seed, retry_of: None, extras: None })
-    }
-
-    pub(crate) fn retry(&mut self, request: &Request, job: JobId, seed: u64) -> Outcome {
-        check_kind(if job.is_array() { request.id.is_array() } else { request.id.is_plain() })?;
-        let digest = request::digest("retry", &job.0.to_be_bytes());
-        if let Seen::Before(reply) = self.admit(request, &digest)? {
-            return Ok(reply);
-        }
-        if job.is_array() {
-            return self.retry_array(request, digest, job, seed);
-        }
-        if self.hot().jobs.contains_key(&job) {
-            return Err(Refusal::JobIsLive);
-        }
-        if self.ended_job(job).is_some_and(|record| record.question().is_some() && record.attempts_made == 0) {
-            return Err(Refusal::QuestionIsNotRetried);
-        }
-        let mut spec = match job.of_task() {
-            Some((array, index)) => self.spec_of_task(array, index)?,
-            // A specification is kept exactly as long as its job, which is not live.
-            None => self.read(&tables::spec(job)).ok_or(Refusal::JobIsUnknown)?,
-        };
-        (spec.not_before_ms, spec.after) = (None, Vec::new());
-        let bytes = codec::encode(&Stored::V1(&spec));
-        let list = if job.is_plain() { self.list_to_take_over(job)? } else { None };
-        let extras = list.map(|list| Box::new(JobExtras { list: Some(list), ..JobExtras::default() }));
-        let submitter = request.principal;
-        let reply =
-            self.accept(NewJob { request, submitter, digest, spec: &spec, bytes, seed, retry_of: Some(job), extras })?;
-        if let Some(list) = list {
-            self.take_over(list, request.id);
-        }
-        Ok(reply)
+        self.accept(
+            NewJob { request, submitter, digest, spec, bytes, seed, retry_of: None, extras: None },
+            Placement::AtOnce,
+        )
     }
 
     pub(crate) fn cancel(&mut self, request: &Request, job: JobId, reason: Option<String>) -> Outcome {
@@ -124,12 +111,18 @@ impl<R: Records> Transaction<'_, R> {
                 self.happen(Event::AttemptStopping { job: record.id, fence: placed.fence, cause });
             }
             JobState::Stopping { .. } | JobState::Closing { .. } => return,
+            JobState::RunningSteps { .. } => {
+                let run = record.run_mut().expect("only runs have this state");
+                run.stops_all = run.stop.is_some();
+                run.stop.get_or_insert(cause);
+                run.advance_at = Some(since);
+            }
             _ => record.end_waiting(cause, since),
         }
         self.save_job(&record);
     }
 
-    pub(crate) fn accept(&mut self, new: NewJob<'_>) -> Outcome {
+    pub(crate) fn accept(&mut self, new: NewJob<'_>, placement: Placement) -> Outcome {
         let NewJob { request, submitter, digest, spec, bytes, seed, retry_of, extras } = new;
         let job = request.id;
         self.check_room(job, spec, len(&bytes), extras.as_ref().is_some_and(|extras| extras.step_of.is_some()))?;
@@ -148,6 +141,11 @@ impl<R: Records> Transaction<'_, R> {
         if !spec.after.is_empty() {
             record.extras.get_or_insert_default().after.clone_from(&spec.after);
         }
+        if spec.origin.is_some() || spec.notify.is_some() {
+            let extras = record.extras.get_or_insert_default();
+            extras.origin.clone_from(&spec.origin);
+            extras.notify.clone_from(&spec.notify);
+        }
         record.kept_bytes = len(&bytes);
         self.meta().live_bytes.0 += len(&bytes).0;
         self.meta().order += 1;
@@ -155,7 +153,8 @@ impl<R: Records> Transaction<'_, R> {
         record.first_event = self.happen(Event::JobSubmitted(job));
         self.put_bytes(tables::spec(job), bytes);
         self.note_call(&record, request, digest);
-        self.start_or_queue(record);
+        self.list_run(&record);
+        self.start_or_queue(record, placement);
         let reply = Reply::Submitted { job };
         self.remember(request, digest, &reply);
         Ok(reply)
@@ -164,8 +163,8 @@ impl<R: Records> Transaction<'_, R> {
     /// Steps find room when new jobs don't, because they let others end (R44).
     pub(crate) fn check_room(&self, job: JobId, spec: &JobSpec, bytes: Bytes, is_step: bool) -> Result<(), Refusal> {
         assert!(!self.hot().jobs.contains_key(&job), "R10: an id is remembered, or beyond the horizon");
-        let delay = spec.not_before_ms.map_or(Millis(0), |until| Millis(until).since(self.now()));
-        within(Limit::SpanMs, delay.0).map_err(Refusal::SpecIsInvalid)?;
+        self.check_delay(spec)?;
+        let is_step = is_step || spec.origin.as_ref().is_some_and(|origin| origin.run.is_some());
         let (jobs_max, bytes_max) = match is_step {
             true => (LIVE_JOBS_MAX + LIVE_JOBS_MAX / 10, LIVE_BYTES_MAX + LIVE_BYTES_MAX / 10),
             false => (LIVE_JOBS_MAX, LIVE_BYTES_MAX),
@@ -176,7 +175,21 @@ impl<R: Records> Transaction<'_, R> {
         self.hot().queues.admit(&spec.queue, &spec.demand)
     }
 
-    fn start_or_queue(&mut self, mut record: JobRecord) {
+    /// Whether there is room for all these jobs, which take at most so many bytes together.
+    pub(crate) fn check_room_for_all(&self, specs: &[&JobSpec], bytes: u64) -> Result<(), Refusal> {
+        specs.iter().try_for_each(|spec| self.check_delay(spec))?;
+        if self.hot().jobs.len() + specs.len() > LIVE_JOBS_MAX || self.live_bytes().0 + bytes > LIVE_BYTES_MAX {
+            return Err(Refusal::LedgerIsFull);
+        }
+        self.hot().queues.admit_all(specs.iter().map(|spec| (spec.queue.as_str(), &spec.demand)))
+    }
+
+    fn check_delay(&self, spec: &JobSpec) -> Result<(), Refusal> {
+        let delay = spec.not_before_ms.map_or(Millis(0), |until| Millis(until).since(self.now()));
+        within(Limit::SpanMs, delay.0).map_err(Refusal::SpecIsInvalid)
+    }
+
+    fn start_or_queue(&mut self, mut record: JobRecord, placement: Placement) {
         if record.question().is_some() {
             record.state = JobState::Asked { since: self.now() };
             return self.save_job(&record);
@@ -188,7 +201,8 @@ impl<R: Records> Transaction<'_, R> {
         self.begin_turn_if_free(&mut record);
         let forgotten = self.hot().defect.is(Defect::PausedQueueStarts);
         let may_start = forgotten || !self.hot().queues.is_held(&record.queue);
-        let may_start = may_start && !record.waits_for_turn() && !self.has_rate(&record.queue);
+        let may_start =
+            may_start && placement == Placement::AtOnce && !record.waits_for_turn() && !self.has_rate(&record.queue);
         match may_start.then(|| self.fast_path(&record.wish())).flatten() {
             Some(node) => {
                 self.start_on(record, node);

@@ -58,7 +58,7 @@ impl<R: Records> Transaction<'_, R> {
             if job == holder {
                 return Err(Refusal::KeyIsHeldAbove { job });
             }
-            above = self.live_job(job).and_then(|record| Some(record.step_of()?.job));
+            above = self.live_job(job).and_then(|record| record.parent());
         }
         Ok(())
     }

@@ -102,6 +102,9 @@ impl<R: Records> Transaction<'_, R> {
             // Whoever connects again is another one.
             self.forget_node(node);
         } else {
+            if !record.retiring {
+                self.raise_node_lost(&record.name);
+            }
             record.up = false;
             self.save_node(record);
         }

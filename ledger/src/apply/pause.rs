@@ -73,11 +73,12 @@ impl<R: Records> Transaction<'_, R> {
         }
         // No node is kept free for who may not have it.
         record.reserved = None;
-        if pause.is_some() && record.attempts_made == 0 {
+        if pause.is_some() && !record.has_started() {
             // Other jobs with its key pass by (R46).
             record.set_turn(false);
         }
         record.paused = pause;
+        record.advance_at(self.now());
         self.save_job(&record);
         Ok(true)
     }

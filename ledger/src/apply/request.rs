@@ -3,8 +3,9 @@
 
 use crate::{
     apply::transaction::Transaction,
+    codec,
     command::Request,
-    ids::JobId,
+    ids::{JobId, Principal},
     ledger::Records,
     limits::{DEDUP_WINDOW, Limit, REQUEST_AHEAD_MAX},
     record::RequestRecord,
@@ -23,7 +24,31 @@ pub(crate) enum Seen {
     Before(Reply),
 }
 
+/// A request that the ledger makes itself, to create a job.
+pub(crate) struct OwnRequest {
+    pub(crate) request: Request,
+    pub(crate) digest: Digest,
+    /// Random bits for the job's jitter.
+    pub(crate) seed: u64,
+}
+
 impl<R: Records> Transaction<'_, R> {
+    /// Derives an unused id of this kind, the same on every replica. The request is remembered like a client's, so that no client
+    /// can submit a job with this id later (R30).
+    pub(crate) fn own_request(&mut self, principal: Principal, seed: u64, kind: fn(u64, u128) -> JobId) -> OwnRequest {
+        let meta = self.meta();
+        let mut bits = digest("id", &codec::encode(&(meta.order, meta.chain, seed)));
+        loop {
+            let id = kind(self.now().0, u128::from_le_bytes(bits));
+            bits = digest("id", &bits);
+            let is_upload = self.hot().arrays.uploads().contains_key(&id);
+            if !is_upload && !self.exists(&tables::request(id)) && !self.exists(&tables::spec(id)) {
+                let seed = u64::from_le_bytes(*bits.first_chunk().expect("a digest has 16 bytes"));
+                return OwnRequest { request: Request { principal, id, key: None }, digest: bits, seed };
+            }
+        }
+    }
+
     /// Whether this request was made before, is too old to know, or conflicts with another one.
     pub(crate) fn admit(&self, request: &Request, digest: &Digest) -> Result<Seen, Refusal> {
         check_key(request)?;

@@ -9,7 +9,7 @@ use crate::{
     apply::{
         Outcome,
         after::check_waits_for_none,
-        job::{NewJob, check_kind},
+        job::{NewJob, Placement, check_kind},
         request::{self, Digest, Seen},
         transaction::{Transaction, len},
     },
@@ -82,10 +82,9 @@ impl<R: Records> Transaction<'_, R> {
         let extras = Some(Box::new(JobExtras { step_of, list: taken_over, question, ..JobExtras::default() }));
         // R51: whoever holds the job's token acts for its submitter.
         let submitter = requester.principal;
-        let bytes = codec::encode(&Stored::V1(&spec));
         let retry_of = former.as_ref().map(|former| former.id);
-        let reply =
-            self.accept(NewJob { request: &request, submitter, digest, spec: &spec, bytes, seed, retry_of, extras })?;
+        let new = NewJob { submitter, retry_of, extras, ..NewJob::new(&request, digest, &spec, seed) };
+        let reply = self.accept(new, Placement::AtOnce)?;
         let (mut list, is_new) = (list, former.is_none());
         list.steps = list.steps.max(number + 1);
         if let Some(former) = former {
@@ -204,7 +203,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     /// Removes an ended job and its steps, the last ones first. Returns how many jobs it removed of the `max` that it may; one with
-    /// a key counts twice, because it has more records.
+    /// a key or a notification counts twice, because it has more records.
     pub(crate) fn forget_tree(&mut self, top: &JobRecord, max: usize) -> usize {
         if let Some((id, list)) = self.steps_held_by(top).filter(|(_, list)| !list.expires) {
             self.put(tables::step_list(id), StepList { expires: true, ..list });
@@ -213,7 +212,7 @@ impl<R: Records> Transaction<'_, R> {
         while removed < max {
             let Some((id, list, step)) = self.last_step_below(top) else {
                 self.forget_job(top);
-                return removed + 1 + usize::from(top.key().is_some());
+                return removed + 1 + usize::from(top.key().is_some() || top.notify().is_some());
             };
             let number = list.steps - 1;
             let StepRecord { name, count, .. } = self.step(id, number);
@@ -224,7 +223,7 @@ impl<R: Records> Transaction<'_, R> {
                 steps => drop(self.put(tables::step_list(id), StepList { steps, ..list })),
             }
             self.forget_job(&step);
-            removed += 1 + usize::from(step.key().is_some());
+            removed += 1 + usize::from(step.key().is_some() || step.notify().is_some());
         }
         removed
     }

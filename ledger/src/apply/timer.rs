@@ -13,8 +13,6 @@ use crate::{
     place::Wish,
     record::{JobRecord, JobState},
     reply::{Refusal, Reply},
-    spec::JobSpec,
-    tables,
     units::Millis,
 };
 
@@ -27,24 +25,22 @@ impl<R: Records> Transaction<'_, R> {
         let max = usize::try_from(max).expect("bounded above");
         // Jobs that wait for others leave half of the places to timers.
         let released: BTreeSet<JobId> = self.hot().dependents.released().take(max.div_ceil(2)).collect();
-        for job in &released {
-            let record = self.live_job(*job).expect("R5: a job that waits is live");
-            self.fire(record);
-        }
+        released.iter().for_each(|job| self.look_again(*job));
         let max = max - released.len();
         let due = self.hot().timers.range(..=(upto, JobId(u128::MAX)));
         let due: Vec<JobId> = due.take(max).map(|(_, job)| *job).collect();
-        for &job in &due {
-            if job.is_array() {
-                self.fire_array(job);
-                continue;
-            }
-            let record = self.live_job(job).expect("R5: a timer belongs to a live job");
-            self.fire(record);
-        }
+        due.iter().for_each(|job| self.look_again(*job));
         let more = self.hot().timers.first().is_some_and(|(due, _)| *due <= upto);
         let more = more || self.hot().dependents.released().next().is_some();
         Ok(Reply::TimersFired { jobs: u32::try_from(due.len() + released.len()).expect("bounded above"), more })
+    }
+
+    /// Looks at a live job or array, because its timer is due, or something that it waits for has ended.
+    pub(crate) fn look_again(&mut self, job: JobId) {
+        match job.is_array() {
+            true => self.fire_array(job),
+            false => self.fire(self.live_job(job).expect("R5: a job that waits is live")),
+        }
     }
 
     pub(crate) fn fire(&mut self, mut record: JobRecord) {
@@ -59,11 +55,15 @@ impl<R: Records> Transaction<'_, R> {
         if record.job_deadline().is_some_and(|deadline| deadline <= now) {
             return self.call_off(record, StopCause::JobTimeout);
         }
+        if matches!(record.state, JobState::RunningSteps { .. }) {
+            let plan = self.plan_of(record.id);
+            self.note_ended_steps(&mut record, &plan);
+            return self.save_job(&record);
+        }
         if matches!(record.state, JobState::Blocked { .. }) {
             let Some(passed) = self.pass_dependencies(record) else { return };
             record = passed;
-            let spec: JobSpec = self.read(&tables::spec(record.id)).expect("a job's specification is kept with it");
-            if let Some(until) = spec.not_before_ms.map(Millis).filter(|until| *until > now) {
+            if let Some(until) = self.spec(record.id).not_before_ms.map(Millis).filter(|until| *until > now) {
                 record.state = JobState::Delayed { until };
                 return self.save_job(&record);
             }
@@ -98,7 +98,7 @@ impl JobRecord {
             JobState::Delayed { until } | JobState::BackingOff { until } => Some(*until),
             JobState::Queued { since } => self.timeouts.queue_ms.map(|ms| since.after(Millis(ms))),
             JobState::Running(placed) => self.timeouts.attempt_ms.map(|ms| placed.at.after(Millis(ms))),
-            JobState::Waiting { .. } | JobState::Blocked { .. } => None,
+            JobState::Waiting { .. } | JobState::Blocked { .. } | JobState::RunningSteps { .. } => None,
             JobState::Asked { since } => {
                 self.question().and_then(|question| question.within).map(|time| since.after(time))
             }
@@ -123,8 +123,10 @@ impl JobRecord {
         Wish { job: self.id, rank: Rank::of(self), demand: &self.demand }
     }
 
+    /// A run that is being stopped has none: its steps with `when = "end"` may take longer.
     fn job_deadline(&self) -> Option<Millis> {
-        self.timeouts.job_ms.map(|ms| self.submitted_at.after(Millis(ms)))
+        let job_ms = self.timeouts.job_ms.filter(|_| self.run().is_none_or(|run| run.stop.is_none()));
+        job_ms.map(|ms| self.submitted_at.after(Millis(ms)))
     }
 }
 

@@ -6,6 +6,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
     codec,
+    definition::ClusterEvent,
     event::{Event, EventPage},
     hot::{Hot, nodes::HotNode},
     ids::{ChainHash, JobId, NodeId},
@@ -13,6 +14,7 @@ use crate::{
     limits::HASH_KEPT_EVERY,
     record::{JobRecord, JobState, MetaRecord, NodeRecord, Stored},
     reply::{Refusal, Reply},
+    spec::JobSpec,
     tables::{self, META},
     units::{Bytes, Millis},
 };
@@ -33,6 +35,8 @@ pub(crate) struct Transaction<'l, R> {
     pub(crate) arrays_changed: BTreeSet<JobId>,
     /// Whether this entry gave its index away as a Raft id.
     pub(crate) admitted_storage: bool,
+    /// Events of the cluster that this command has raised, with their inputs.
+    pub(crate) cluster_events: Vec<(ClusterEvent, String)>,
 }
 
 impl<'l, R: Records> Transaction<'l, R> {
@@ -46,6 +50,7 @@ impl<'l, R: Records> Transaction<'l, R> {
             signals: Signals { content_hash_wanted: false, divergence: None, unknown_version: None },
             arrays_changed: BTreeSet::new(),
             admitted_storage: false,
+            cluster_events: Vec::new(),
         }
     }
 
@@ -150,10 +155,18 @@ impl<'l, R: Records> Transaction<'l, R> {
         if job.is_plain() { self.read(&tables::ended(job)) } else { self.ended_task(job) }
     }
 
+    /// The specification of a job or an array that is known to be kept.
+    pub(crate) fn spec(&self, job: JobId) -> JobSpec {
+        self.read(&tables::spec(job)).expect("a job's specification is kept with it")
+    }
+
     /// Stores a job where its state puts it and keeps the hot state equal to the tables.
     pub(crate) fn save_job(&mut self, record: &JobRecord) {
         if !record.id.is_plain() {
             return self.save_task(record);
+        }
+        if let Some(begun) = record.begun(self.now()) {
+            return self.save_job(&begun);
         }
         let ended_at = record.state.ended_at();
         if ended_at.is_some() && self.ledger.hot.steps.live(record.id) > 0 {
@@ -173,6 +186,10 @@ impl<'l, R: Records> Transaction<'l, R> {
         let stored = self.put(tables::ended(record.id), record);
         self.count_ended(record, at, stored);
         self.happen(Event::JobEnded(record.id));
+        self.create_notification(record);
+        if record.step_of().is_none() {
+            self.raise_if_failed(record.id, &record.state);
+        }
     }
 
     pub(crate) fn save_node(&mut self, record: NodeRecord) {

@@ -56,6 +56,7 @@ impl<R: Records> Transaction<'_, R> {
             // It was activated before.
             return Ok(Reply::RootActivated);
         };
+        self.check_keys_are_handed_over(id)?;
         for root in &mut cluster.roots {
             let state = match root.state {
                 RootState::Active => RootState::Retiring { until: now.after(overlap) },

@@ -82,7 +82,11 @@ impl TaskCounts {
             JobState::Failed { .. } => &mut self.failed,
             JobState::Cancelled { .. } => &mut self.cancelled,
             JobState::DeadlineExceeded { .. } => &mut self.deadline_exceeded,
-            JobState::Waiting { .. } | JobState::Closing { .. } | JobState::Asked { .. } | JobState::Blocked { .. } => {
+            JobState::Waiting { .. }
+            | JobState::Closing { .. }
+            | JobState::Asked { .. }
+            | JobState::Blocked { .. }
+            | JobState::RunningSteps { .. } => {
                 unreachable!()
             }
         };

@@ -65,16 +65,26 @@ impl Hot {
         self.jobs.contains_key(&job) || self.arrays.find(job).is_some()
     }
 
-    /// Takes in a live job, if it waits for others. One of them may have ended, and this job has yet to see it.
+    /// Takes in a live job, if it waits for other jobs, or is a run that waits for steps.
     pub(super) fn index_dependent(&mut self, record: &JobRecord) {
-        let Some(extras) = record.extras.as_ref().filter(|_| matches!(record.state, JobState::Blocked { .. })) else {
-            return;
+        let after = match (&record.state, &record.extras, record.run()) {
+            (JobState::Blocked { .. }, Some(extras), _) => extras.after.iter().map(|after| after.job).collect(),
+            (_, _, Some(run)) => run.steps.iter().filter_map(|step| step.started()).collect(),
+            _ => return,
         };
-        let after: Vec<JobId> = extras.after.iter().map(|after| after.job).collect();
+        self.set_awaited(record.id, after);
+    }
+
+    /// Sets what a job or an array waits for. One of them may have ended, and it has yet to see that.
+    pub(crate) fn set_awaited(&mut self, id: JobId, after: Vec<JobId>) {
+        self.dependents.remove(id);
+        if after.is_empty() {
+            return;
+        }
         let ended: Vec<JobId> = after.iter().copied().filter(|job| !self.is_live(*job)).collect();
         self.dependents.ended.extend(ended);
-        self.dependents.waiting.extend(after.iter().map(|job| (*job, record.id)));
-        self.dependents.after.insert(record.id, after);
+        self.dependents.waiting.extend(after.iter().map(|job| (*job, id)));
+        self.dependents.after.insert(id, after);
     }
 
     /// After the end of a job or an array.

@@ -99,6 +99,7 @@ impl Hot {
         let line = self.queues.intern(&record.queue, &record.demand);
         let rank = Rank::new(record.priority, true, record.order);
         let id = record.id;
+        self.set_awaited(id, progress.after.iter().map(|after| after.job).collect());
         self.arrays.tasks += u64::from(record.tasks);
         let record = Arc::new(record);
         let requeued = BTreeSet::new();
@@ -132,6 +133,7 @@ impl Hot {
         let idle = !array.in_line && array.due.is_none() && array.reserved.is_none() && array.requeued.is_empty();
         assert!(idle, "an array ends with its last task");
         self.arrays.stopping.remove(&id);
+        self.dependents.remove(id);
         self.arrays.tasks -= u64::from(array.record.tasks);
         self.arrays.tail_bytes -= array.tail_bytes;
         self.queues.uncount(&array.line.queue, QueueCounts::of_array(&array));

@@ -6,7 +6,7 @@
 use std::{
     borrow::Borrow,
     cmp::Ordering,
-    collections::{BTreeMap, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     sync::Arc,
 };
 
@@ -81,8 +81,26 @@ impl Queues {
     /// Whether a job of this queue with this demand may come in.
     pub(crate) fn admit(&self, queue: &str, demand: &Demand) -> Result<(), Refusal> {
         self.admit_name(queue)?;
-        let known = self.find(queue).is_some_and(|queue| queue.lines.contains_key(demand));
-        if known || self.lines < DEMANDS_MAX { Ok(()) } else { Err(Refusal::DemandsAreExhausted) }
+        if self.lines < DEMANDS_MAX || self.has_line(queue, demand) {
+            Ok(())
+        } else {
+            Err(Refusal::DemandsAreExhausted)
+        }
+    }
+
+    /// Whether jobs with all these queues and demands may come in together.
+    pub(crate) fn admit_all<'j>(&self, jobs: impl Iterator<Item = (&'j str, &'j Demand)>) -> Result<(), Refusal> {
+        let lines: BTreeSet<_> = jobs.filter(|(queue, demand)| !self.has_line(queue, demand)).collect();
+        let queues: BTreeSet<_> =
+            lines.iter().map(|(queue, _)| *queue).filter(|queue| self.find(queue).is_none()).collect();
+        if queues.len() > QUEUES_MAX.saturating_sub(self.by_name.len()) {
+            return Err(Refusal::QueuesAreExhausted);
+        }
+        if lines.len() > DEMANDS_MAX.saturating_sub(self.lines) { Err(Refusal::DemandsAreExhausted) } else { Ok(()) }
+    }
+
+    fn has_line(&self, queue: &str, demand: &Demand) -> bool {
+        self.find(queue).is_some_and(|queue| queue.lines.contains_key(demand))
     }
 
     /// Whether one queue of this name more may be known.
@@ -277,7 +295,7 @@ impl QueueCounts {
             ..Self::default()
         };
         match progress.state {
-            ArrayState::Delayed { .. } => counts.pausing += queued,
+            ArrayState::Delayed { .. } | ArrayState::Blocked { .. } => counts.pausing += queued,
             _ if progress.paused.is_some() => counts.held += queued,
             _ => counts.waiting += queued,
         }

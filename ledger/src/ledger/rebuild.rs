@@ -7,6 +7,7 @@ use crate::{
     array::{ArrayProgress, TaskRecord, UploadRecord},
     codec,
     defect::Defect,
+    definition::ClusterEventPage,
     hot::Hot,
     record::{ClusterRecord, DepartedRecord, JobRecord, NodeRecord, QueueLimitsRecord, QueueRecord, Stored},
     tables::{self, CLUSTER, META, Table},
@@ -54,6 +55,10 @@ impl Ledger {
         ledger.hot.settle_queues();
         ledger.hot.release_all_dependents();
         visit(tables, Table::Uploads, |record: UploadRecord| ledger.hot.arrays.put_upload(record))?;
+        let definitions = &mut ledger.hot.definitions;
+        visit(tables, Table::Definitions, |record| definitions.put(&record))?;
+        visit(tables, Table::ClusterEvents, |page: ClusterEventPage| definitions.event_pages.extend([page.number]))?;
+        visit(tables, Table::Notifications, |pending| ledger.hot.notifications.insert(&pending))?;
         Ok(ledger)
     }
 }

@@ -3,9 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    definition::Origin,
     ids::JobId,
     key::JobKey,
     question::Question,
+    run::RunProgress,
     spec::{After, Restart},
     step::StepOf,
 };
@@ -31,4 +33,10 @@ pub struct JobExtras {
     pub after: Vec<After>,
     /// The one that ended in another way: this job was skipped.
     pub unmet: Option<After>,
+    /// The definition that created it.
+    pub origin: Option<Box<Origin>>,
+    /// Set if it is a run with steps.
+    pub run: Option<Box<RunProgress>>,
+    /// The URL to which its end is posted.
+    pub notify: Option<String>,
 }

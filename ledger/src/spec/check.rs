@@ -62,8 +62,14 @@ pub enum SpecFault {
     JobKeyIsInvalid(String),
     /// A rate or limit of a queue is zero, or too high.
     QueueLimitsAreInvalid,
-    /// A job waits for too many others, or for a task. Steps and arrays can't wait for any.
+    /// A job waits for too many others, or for a task. Steps can't wait for any.
     AfterIsInvalid,
+    /// An array can't have `notify`.
+    ArrayNotifies,
+    /// A job has too many secrets, or an invalid name among them.
+    SecretsAreInvalid,
+    /// The URL in `notify` is malformed, or too long.
+    NotifyIsInvalid,
 }
 
 type Checked = Result<(), SpecFault>;
@@ -79,6 +85,7 @@ impl JobSpec {
         within(Limit::Priority, u64::from(self.priority))?;
         self.check_command()?;
         self.check_environment()?;
+        quorla_api::check_job_secrets(&self.secrets, &self.env).map_err(|_| SpecFault::SecretsAreInvalid)?;
         within(Limit::StdinBytes, len(self.stdin.len()))?;
         self.check_demand()?;
         self.check_limits()?;
@@ -92,6 +99,9 @@ impl JobSpec {
         self.key.as_ref().map_or(Ok(()), |key| crate::key::check(key))?;
         if self.after.len() > AFTER_MAX || self.after.iter().any(|after| after.job.of_task().is_some()) {
             return Err(SpecFault::AfterIsInvalid);
+        }
+        if self.notify.as_ref().is_some_and(|url| quorla_api::notify_receiver(url).is_err()) {
+            return Err(SpecFault::NotifyIsInvalid);
         }
         labels(&self.labels)
     }

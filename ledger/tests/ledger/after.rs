@@ -1,7 +1,7 @@
 //! Jobs that start after others have ended as they were to (R55).
 
 use quorla_ledger::{
-    command::Command,
+    command::{Command, GraphSpec, SubmitGraph},
     ids::JobId,
     outcome::Exit,
     record::JobState,
@@ -98,10 +98,53 @@ fn only_what_there_is_can_be_waited_for_and_not_by_everybody() {
     let job = world.running(plain());
     let waits = after(&[(job, When::End)]);
     let step = world.step(job, "plan");
-    let step = quorla_ledger::command::RequestStep { spec: waits.clone(), ..step };
-    let array = world.submission_of_array(waits, 2);
-    for command in [Command::RequestStep(Box::new(step)), Command::SubmitArray(array)] {
-        assert_eq!(world.refused(command), Refusal::SpecIsInvalid(SpecFault::AfterIsInvalid));
+    let step = quorla_ledger::command::RequestStep { spec: waits, ..step };
+    assert_eq!(world.refused(Command::RequestStep(Box::new(step))), Refusal::SpecIsInvalid(SpecFault::AfterIsInvalid));
+}
+
+#[test]
+fn an_array_waits_for_other_jobs_or_is_skipped() {
+    let (mut world, ..) = World::with_node(9);
+    let first = world.running(plain());
+    let [runs, skipped, cancelled] =
+        [When::Success, When::Failure, When::End].map(|when| world.submit_array(after(&[(first, when)]), 3));
+    world.plan_all();
+    assert_eq!(world.counts(runs).waiting, 3);
+    world.cancel(cancelled);
+    world.end(first, Exit::Code(0));
+    world.plan_all();
+    assert_eq!(world.counts(runs).running, 3);
+    let late = world.submit_array(after(&[(skipped, When::Success)]), 3);
+    for array in [skipped, late] {
+        assert!(world.array(array).progress.unmet.is_some() && !world.ledger.is_live(array));
+    }
+}
+
+#[test]
+fn jobs_that_wait_for_each_other_are_accepted_together_or_not_at_all() {
+    let (mut world, ..) = World::with_node(9);
+    let link = |position: u8| GraphSpec {
+        spec: plain(),
+        after: (position.saturating_sub(4)..position).map(|other| (other, When::Success)).collect(),
+    };
+    let graph = SubmitGraph { request: world.request(), jobs: (0..100).map(link).collect(), seed: 0 };
+    let unknown = GraphSpec { spec: after(&[(JobId(7), When::End)]), after: vec![] };
+    for (last, refusal) in [
+        (link(100), Refusal::SpecIsInvalid(SpecFault::AfterIsInvalid)),
+        (unknown, Refusal::AfterIsUnknown { job: JobId(7) }),
+    ] {
+        let mut wrong = graph.clone();
+        wrong.jobs[99] = last;
+        assert_eq!(world.refused(Command::SubmitGraph(wrong)), refusal);
+    }
+    let reply = world.run(Command::SubmitGraph(graph.clone()));
+    assert_eq!(world.run(Command::SubmitGraph(graph)), reply);
+    let Reply::GraphSubmitted { jobs } = reply else { panic!("not accepted: {reply:?}") };
+    assert_eq!(world.ledger.live_jobs(), 100);
+    for job in jobs {
+        world.plan_all();
+        assert_eq!(world.ledger.nodes().map(|node| node.held().len()).sum::<usize>(), 1);
+        world.end(job, Exit::Code(0));
     }
 }
 

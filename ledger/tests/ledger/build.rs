@@ -42,6 +42,9 @@ pub(crate) fn plain() -> JobSpec {
         restart: Default::default(),
         key: None,
         after: Vec::new(),
+        secrets: BTreeMap::new(),
+        notify: None,
+        origin: None,
     }
 }
 

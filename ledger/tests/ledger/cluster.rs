@@ -5,7 +5,7 @@ use quorla_ledger::{
     command::{AdmitStorage, BeginGeneration, Command, FoundCluster, RegisterNode},
     event::Event,
     ids::{ChainHash, ClusterId, NodeKey, RaftId, StorageId},
-    ledger::{Divergence, check_stateless},
+    check_stateless, ledger::Divergence,
     limits::{HASH_KEPT_EVERY, STORAGES_MAX, VOTERS_MAX},
     record::JobState,
     reply::{Refusal, Reply},

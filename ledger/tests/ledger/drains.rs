@@ -4,7 +4,7 @@ use quorla_ledger::{
     command::{Command, DrainNode, DrainOrder, EndAttempt},
     event::Event,
     ids::{JobId, KeyId, NodeId},
-    ledger::check_stateless,
+    check_stateless,
     limits::{DEPARTED_MAX, Limit, NODE_SLOTS_MAX, NODES_MAX},
     outcome::{Exit, StopCause},
     record::{Course, DepartedRecord, Drain, JobState},

@@ -3,9 +3,11 @@
 
 mod arrays;
 mod commands;
+mod definitions;
 mod keys;
 mod records;
 mod replies;
+mod secrets;
 mod steps;
 
 use std::{collections::BTreeMap, fmt::Debug};

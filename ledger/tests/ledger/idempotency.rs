@@ -195,7 +195,7 @@ fn a_key_beyond_its_bounds_is_refused_by_name() {
         (0, SpecFault::TooLittle { limit, least: 1, actual: 0 }),
     ] {
         let beyond = submit(ALICE, 2, Some(&"k".repeat(bytes)), plain(), 7);
-        let checked = quorla_ledger::ledger::check_stateless(&beyond);
+        let checked = quorla_ledger::check_stateless(&beyond);
         assert_eq!(checked, Err(Refusal::SpecIsInvalid(fault.clone())), "the proposer says so too");
         assert_eq!(world.refused(beyond), Refusal::SpecIsInvalid(fault));
     }

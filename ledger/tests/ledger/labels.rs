@@ -6,7 +6,7 @@ use quorla_ledger::{
     command::{Command, LabelNode, RegisterNode},
     event::Event,
     ids::NodeId,
-    ledger::check_stateless,
+    check_stateless,
     limits::{Limit, OVERTAKINGS_MAX},
     record::JobState,
     reply::{Refusal, Rejection, Reply},

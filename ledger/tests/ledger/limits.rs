@@ -4,7 +4,7 @@ use quorla_ledger::{
     codec,
     command::{Command, EndAttempt},
     ids::{Fence, JobId},
-    ledger::check_stateless,
+    check_stateless,
     limits::{ATTEMPTS_KEPT_MAX, COMMAND_BYTES_MAX, DEMANDS_MAX, LIVE_BYTES_MAX, Limit},
     outcome::{Exit, Tail, Tails},
     record::JobRecord,

@@ -165,7 +165,7 @@ fn a_registration_over_a_bound_is_refused_by_name() {
         let mut registration = registration(1, 1, slots(1));
         change(&mut registration, &long);
         let refusal = World::new().refused(Command::RegisterNode(registration.clone()));
-        let stateless = quorla_ledger::ledger::check_stateless(&Command::RegisterNode(registration));
+        let stateless = quorla_ledger::check_stateless(&Command::RegisterNode(registration));
         assert_eq!(stateless, Err(refusal.clone()), "the proposer says the same");
         let Refusal::SpecIsInvalid(SpecFault::TooMuch { limit, .. }) = refusal else { panic!("{refusal:?}") };
         limit

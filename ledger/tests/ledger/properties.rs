@@ -137,7 +137,11 @@ fn sight(world: &World) -> Sight {
             JobState::Failed { .. } => ("failed", None),
             JobState::Cancelled { .. } => ("cancelled", None),
             JobState::DeadlineExceeded { .. } => ("deadline", None),
-            JobState::Waiting { .. } | JobState::Closing { .. } | JobState::Asked { .. } | JobState::Blocked { .. } => {
+            JobState::Waiting { .. }
+            | JobState::Closing { .. }
+            | JobState::Asked { .. }
+            | JobState::Blocked { .. }
+            | JobState::RunningSteps { .. } => {
                 panic!("nothing here requests steps, or waits for others")
             }
         };

@@ -218,7 +218,7 @@ fn a_command_of_an_unknown_version_is_signalled() {
 
 #[test]
 fn a_cancels_reason_is_kept_within_its_bound() {
-    use quorla_ledger::{ledger::check_stateless, limits::Limit, spec::check::SpecFault};
+    use quorla_ledger::{check_stateless, limits::Limit, spec::check::SpecFault};
     let mut world = World::new();
     let job = world.queued(plain());
     let max = usize::try_from(Limit::ReasonBytes.max()).unwrap();

@@ -8,7 +8,7 @@ use quorla_ledger::{
     codec,
     command::{Command, CreateToken, DrainOrder, FoundCluster, RedeemToken, RevokeKey},
     ids::{ClusterId, KeyId, NodeKey, StorageId, TokenId},
-    ledger::check_stateless,
+    check_stateless,
     limits::{EXPIRED_RECORDS_MAX, Limit, TOKENS_MAX},
     reply::{Refusal, Reply},
     tables::Table,

@@ -9,7 +9,7 @@ use quorla_ledger::{
     command::{Command, Request, RevokeKey, StageRoot},
     event::Event,
     ids::{KeyId, Principal, RootId},
-    ledger::check_stateless,
+    check_stateless,
     limits::{
         EXPIRED_RECORDS_MAX, Limit, REVOCATIONS_MAX, REVOKED_FOR_MAX, ROOT_CERTIFICATE_BYTES_MAX, ROOTS_MAX,
         WRAPPED_KEY_BYTES_MAX,

@@ -8,7 +8,7 @@ use quorla_ledger::{
     event::Event,
     explain::{Ahead, Waiting},
     ids::{BootId, KeyId, NodeId, NodeKey, Principal},
-    ledger::check_stateless,
+    check_stateless,
     limits::{
         DEPARTED_MAX, LOST_ATTEMPTS_MAX, Limit, NODE_SLOTS_MAX, OVERTAKINGS_MAX, WORKERS_MAX, WORKERS_OF_ONE_MAX,
     },

@@ -3,8 +3,8 @@
 pub(super) mod http;
 
 use quorla_client::{
-    ArrayView, ErrorBody, ErrorCode, ItemsPut, JobId, JobQuery, JobState as Shown, JobSummary, JobView, PutItems,
-    Reply, Restart, SubmitArray, TaskCounts, TaskSet,
+    ArrayView, ErrorBody, ErrorCode, ItemsPut, JobId, JobPhase, JobQuery, JobState as Shown, JobSummary, JobView,
+    PutItems, Reply, Restart, SubmitArray, TaskCounts, TaskSet,
 };
 use quorla_ledger::{
     array::{self, ArrayProgress, ArrayState, Kept},
@@ -40,9 +40,8 @@ impl Dispatch {
             TaskSet::Items { count, digest } => command::Tasks::Items { count, digest },
         };
         check_job(&submit.job)?;
-        let has_key = submit.job.restart != Restart::OnFailure || submit.job.key.is_some();
-        if has_key || !submit.job.after.is_empty() {
-            let message = "submit an array: it can't have a `key`, `after`, or another `restart` than `on_failure`";
+        if submit.job.restart != Restart::OnFailure || submit.job.key.is_some() {
+            let message = "submit an array: it can't have a `key`, or another `restart` than `on_failure`";
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint("Submit each task as a job."));
         }
         let (spec, running_max) = (convert::spec(submit.job), submit.running_max);
@@ -152,13 +151,14 @@ pub(super) fn summary(kept: &Kept) -> JobSummary {
         tasks: Some(counts(progress)),
         paused: paused(progress).is_some(),
         outcome: None,
-        phase: None,
-        step_of: None,
+        phase: phase(progress),
+        step_of: record.run,
     }
 }
 
 fn job(kept: &Kept, spec: Option<JobSpec>) -> JobView {
     let terms = spec.clone().map(|spec| Box::new(convert::shown_terms(spec)));
+    let origin = spec.as_ref().and_then(|spec| spec.origin.clone());
     let function = function::called(&kept.record.demand);
     let ArrayView {
         id, name, command, state, until_ms, reason, queue, priority, labels, retry_of, tasks, paused, ..
@@ -185,9 +185,11 @@ fn job(kept: &Kept, spec: Option<JobSpec>) -> JobView {
         paused,
         function,
         result: None,
-        phase: None,
-        step_of: None,
+        phase: phase(&kept.progress),
+        step_of: kept.record.run,
         steps: 0,
+        origin,
+        run_steps: Vec::new(),
         question: None,
     }
 }
@@ -221,6 +223,14 @@ fn status(kept: &Kept, spec: Option<JobSpec>) -> ArrayView {
     }
 }
 
+const fn phase(progress: &ArrayProgress) -> Option<JobPhase> {
+    match progress.state {
+        ArrayState::Blocked { .. } => Some(JobPhase::Blocked),
+        _ if progress.unmet.is_some() => Some(JobPhase::Skipped),
+        _ => None,
+    }
+}
+
 fn reason(progress: &ArrayProgress) -> Option<String> {
     let said = progress.cancelled.then(|| progress.cancel_reason.clone().unwrap_or_else(|| "cancelled".into()));
     let at = progress.ended_at();
@@ -230,6 +240,7 @@ fn reason(progress: &ArrayProgress) -> Option<String> {
             Some(format!("{} took too long", view::tasks(progress.counts.deadline_exceeded)))
         }
         Some(JobState::Succeeded { .. }) => None,
-        _ => said,
+        None if !progress.after.is_empty() => Some(view::blocked(&progress.after)),
+        _ => progress.unmet.map(view::skipped).or(said),
     }
 }

@@ -8,6 +8,7 @@ use crate::{
     answer::Dispatch,
     endpoint::{ClientPeer, Entrant, Refusal, Shown},
     front::{Behind, Caller},
+    hook::{ATTEMPT, HookOutcome, HookRequest},
     remote::{RemoteLedger, Vouched},
     source::Source,
     trust::Trust,
@@ -79,6 +80,19 @@ impl Behind for Cluster {
         match (self.dispatch)() {
             Some(dispatch) => dispatch.answer(caller, request, |response| response).await,
             None => refused(ErrorCode::NoQuorum, format!("{}: the ledger is not there yet", request.describe())),
+        }
+    }
+
+    async fn deliver(&self, request: &HookRequest) -> Result<HookOutcome, ErrorBody> {
+        if let Source::There(remote) = &self.source
+            && remote.held().is_none()
+        {
+            let unknown = |error| ErrorBody::new(ErrorCode::OutcomeUnknown, format!("{ATTEMPT}: {error}"));
+            return remote.deliver(request).await.map_err(unknown)?;
+        }
+        match (self.dispatch)() {
+            Some(dispatch) => dispatch.deliver(request.clone()).await,
+            None => Err(ErrorBody::new(ErrorCode::NoQuorum, format!("{ATTEMPT}: the ledger is not there yet"))),
         }
     }
 }

@@ -5,7 +5,7 @@ use quorla_consensus::Lane;
 use quorla_ledger::{
     codec::{encode_command_of, raise_version},
     command::{self, Command},
-    ledger::check_stateless,
+    check_stateless,
     reply::{self, Refusal},
 };
 

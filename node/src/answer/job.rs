@@ -3,8 +3,9 @@
 pub mod convert;
 pub(super) mod ended;
 mod explain;
+pub(super) mod graph;
 pub(super) mod http;
-mod list;
+pub(super) mod list;
 mod pause;
 pub(super) mod question;
 pub(super) mod stranded;
@@ -21,7 +22,7 @@ use quorla_client::{
 use quorla_ledger::{event::Event, record::JobRecord, spec::JobSpec};
 use tokio::time::{Instant, timeout_at};
 
-use crate::answer::{Dispatch, event::told::Told, reading::Reading, refuse, worker::call};
+use crate::answer::{Dispatch, definition::run, event::told::Told, reading::Reading, refuse, worker::call};
 
 use view::NodeNames;
 
@@ -67,7 +68,7 @@ impl Dispatch {
             let had_none = !record.id.is_plain() && record.attempts_made == 0;
             let begins = events.first().is_some_and(|event| event.sequence == record.first_event);
             let incomplete = !(had_none || whole && begins);
-            Ok(JobHistory { job, events, incomplete })
+            Ok(JobHistory { job, events, incomplete, notification: reading.notification(&record)? })
         });
         Ok((applied_index, Reply::History(Box::new(told.await?))))
     }
@@ -105,6 +106,7 @@ impl Dispatch {
         let names = self.names_of(reading, record)?;
         let mut shown = view::job(record, spec, &names);
         shown.steps = reading.steps_of(record)?;
+        run::complete(reading, record, &mut shown)?;
         if shown.function.is_some() {
             call::complete(reading, record, &mut shown)?;
         }

@@ -31,7 +31,7 @@ mod tests {
     const EVERY: &str = include_str!("../../../client/tests/client/golden/requests_v1.txt");
 
     /// What only an administrator may ask for.
-    const ADMINS: [&str; 18] = [
+    const ADMINS: [&str; 19] = [
         "MarkContentHash",
         "ContentHash",
         "DrainNode",
@@ -50,6 +50,7 @@ mod tests {
         "RemoveNode",
         "CopyLedger",
         "ReadCopy",
+        "Secret",
     ];
 
     /// What it takes to run functions.

@@ -1,5 +1,7 @@
 //! Typed look-ups in one view of the tables. Every answer of one request comes from one view.
 
+mod definitions;
+
 use std::{
     collections::BTreeSet,
     ops::{ControlFlow, Range},
@@ -195,10 +197,7 @@ impl Reading {
     /// The steps in a list from this number on, at most `max`.
     pub(super) fn steps_from(&self, list: JobId, from: u32, max: usize) -> Read<Vec<StepRecord>> {
         let mut steps = Vec::new();
-        let walked = self.view.scan_from(&tables::steps(list), &tables::step(list, from), |_, value| {
-            steps.extend(decode::<StepRecord>(value));
-            if steps.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        });
+        let walked = self.view.scan_from(&tables::steps(list), &tables::step(list, from), collect(&mut steps, max));
         walked.map(|()| steps).map_err(|error| unreadable(&error))
     }
 
@@ -329,9 +328,17 @@ impl Reading {
         self.view.scan(prefix, visit).map_err(|error| unreadable(&error))
     }
 
-    fn record<T: DeserializeOwned>(&self, key: &[u8]) -> Read<Option<T>> {
+    pub(super) fn record<T: DeserializeOwned>(&self, key: &[u8]) -> Read<Option<T>> {
         let bytes = self.view.read(key).map_err(|error| unreadable(&error))?;
         bytes.map(|bytes| decode(&bytes).ok_or_else(|| unreadable(&"a record is corrupt"))).transpose()
+    }
+}
+
+/// Takes the records of a scan until there are `max`.
+fn collect<T: DeserializeOwned>(found: &mut Vec<T>, max: usize) -> impl FnMut(&[u8], &[u8]) -> ControlFlow<()> {
+    move |_, value| {
+        found.extend(decode::<T>(value));
+        if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     }
 }
 

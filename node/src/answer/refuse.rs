@@ -18,6 +18,9 @@ const DAY_MS: u64 = 86_400_000;
 
 /// The ledger refused: `attempt` says what was tried, as in "submit a job".
 pub fn refused(attempt: &str, refusal: &Refusal) -> ErrorBody {
+    if let Refusal::Definition(refusal) = refusal {
+        return super::definition::refuse::refused(attempt, refusal);
+    }
     let (code, why) = explain(refusal);
     let body = ErrorBody::new(code, format!("{attempt}: {why}"));
     let body = match refusal {
@@ -120,6 +123,7 @@ fn explain(refusal: &Refusal) -> (ErrorCode, String) {
             ErrorCode::InvalidRequest,
             format!("the label {label:?} is of the node's own configuration, and can't be removed here"),
         ),
+        Refusal::Secret(refusal) => super::secret::explain(*refusal),
         other => explain_step(other),
     }
 }
@@ -237,11 +241,16 @@ fn explain_fault(fault: &SpecFault) -> (ErrorCode, String) {
         }
         SpecFault::JobKeyIsInvalid(key) => format!("the key {key:?} is empty, too long, or has a control character"),
         SpecFault::QueueLimitsAreInvalid => "the limits of the queue are zero or too high".into(),
+        SpecFault::NotifyIsInvalid => "the URL in notify is malformed or too long".into(),
+        SpecFault::SecretsAreInvalid => {
+            "it has too many secrets, inherited ones included, or an invalid one".to_owned()
+        }
         SpecFault::AfterIsInvalid => {
             format!(
-                "steps and arrays can't have `after`; in other jobs it names at most {AFTER_MAX} jobs or arrays, but no tasks or steps"
+                "steps can't have `after`; in other jobs it names at most {AFTER_MAX} jobs or arrays, but no tasks or steps"
             )
         }
+        SpecFault::ArrayNotifies => "an array can't have `notify`; make it a step of a definition that has".into(),
         SpecFault::RunningIsZero => "an array lets at least one task run at a time".into(),
     };
     (ErrorCode::InvalidRequest, why)

@@ -1,6 +1,6 @@
 //! Lists the HTTP routes of all concepts.
 
-use super::{array, cluster, event, job, key, node, queue, step, worker};
+use super::{array, cluster, definition, event, job, key, node, queue, secret, step, worker};
 use crate::http::api::Noun;
 
 /// The routes of each concept, in the order of the documentation.
@@ -8,6 +8,12 @@ pub(crate) fn nouns() -> Vec<Noun> {
     let noun = |name, about, routes| Noun { name, about, routes };
     vec![
         noun("jobs", "Commands, each run on whichever node has room for it.", job::http::routes()),
+        noun("graphs", "Several jobs in one request, of which later ones wait for earlier ones.", job::graph::routes()),
+        noun(
+            "definitions",
+            "Named jobs and pipelines, started by schedules, webhooks, events or by hand.",
+            definition::http::routes(),
+        ),
         noun("steps", "Jobs that a running job requests, so that its program can begin again.", step::routes()),
         noun("questions", "What running jobs ask people.", job::question::routes()),
         noun(
@@ -22,6 +28,7 @@ pub(crate) fn nouns() -> Vec<Noun> {
             key::routes(),
         ),
         noun("queues", "Where jobs wait. A queue is there while it has jobs, or is paused.", queue::routes()),
+        noun("secrets", "Passwords and tokens that jobs use by name. No answer has a value.", secret::routes()),
         noun("nodes", "The machines, and taking one out of work.", node::http::routes()),
         noun("events", "What happens in the cluster, in its order and without a gap.", event::http::routes()),
         noun("cluster", "How the cluster stands, and who keeps its ledger.", cluster::http::routes()),

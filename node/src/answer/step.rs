@@ -1,7 +1,7 @@
 //! Steps: requested by a running job, waited for, and listed.
 //!
 //! The ledger decides whether a step is new. This file completes what a program leaves out: a command runs in the directory of
-//! the job that requests it, as its user, with its variables and constraints.
+//! the job that requests it, as its user, with its variables, secrets and constraints.
 
 use std::path::Path;
 
@@ -169,10 +169,14 @@ impl Dispatch {
             (None, false) => own,
             (None, true) => return alone(attempt, job).map(|()| None),
         };
-        let Some(spec) = reading.spec(giver.id)? else { return Ok(None) };
+        let Some(mut spec) = reading.spec(giver.id)? else { return Ok(None) };
         let is_relative = job.command.first().is_some_and(|program| program.contains('/') && !program.starts_with('/'));
         job.working_directory = job.working_directory.take().or(spec.working_directory);
         job.run_as = job.run_as.take().or(spec.run_as);
+        // A variable of the step replaces an inherited one, whether either is a secret or not.
+        spec.env.retain(|variable, _| !job.secrets.contains_key(variable));
+        spec.secrets.retain(|variable, _| !job.env.contains_key(variable));
+        job.secrets = spec.secrets.into_iter().chain(std::mem::take(&mut job.secrets)).collect();
         job.env = spec.env.into_iter().chain(std::mem::take(&mut job.env)).collect();
         let own = |label: &str| !label.starts_with(RESERVED_LABEL_PREFIX);
         job.constraints.extend(spec.demand.constraints.into_iter().filter(|constraint| own(&constraint.label)));

@@ -84,6 +84,8 @@ pub const KEYS: &[Key] = &[
     key("backup.every", "1d", "the age of the newest backup at which the leader makes another one"),
     key("backup.keep", "14", "the backups that stay in the target"),
     key("backup.key", "(none)", "the file of the key that seals backups"),
+    key("notify.hosts", "[]", "the hosts to which the leader may post notifications"),
+    key("notify.secret", "notify", "the name of the secret that signs notifications"),
     key("metrics.path", "/metrics", "the HTTP path of the Prometheus metrics"),
     key("log.format", "text", "the form of log lines: text or json"),
     key("log.filter", "info", "which log lines are written"),

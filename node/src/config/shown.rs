@@ -119,6 +119,8 @@ impl Config {
             ("http.cert", json!(http.files.as_ref().map(|files| &files.certificate))),
             ("http.key", json!(http.files.as_ref().map(|files| &files.key))),
             ("http.max_body", size(http.body_bytes_max)),
+            ("notify.hosts", json!(self.notify.hosts)),
+            ("notify.secret", json!(self.notify.secret)),
             ("metrics.path", json!(self.metrics.path)),
             ("log.format", json!(format)),
             ("log.filter", json!(log.filter)),

@@ -44,6 +44,7 @@ pub(super) fn build(draft: &Draft, problems: &mut Problems) -> Config {
         disk: reader.disk(),
         retention: reader.retention(),
         backup: reader.backup(),
+        notify: reader.notify(),
         metrics: reader.metrics(),
         log: reader.log(),
         node,

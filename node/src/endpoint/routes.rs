@@ -20,6 +20,8 @@ pub const LINK_CHANNEL: u8 = 32;
 pub const GOSSIP_CHANNEL: u8 = 33;
 /// Channel of clients' streams that nodes without a ledger pass on.
 pub const RELAY_CHANNEL: u8 = 34;
+/// Channel of webhooks that nodes without a ledger forward.
+pub const HOOK_CHANNEL: u8 = 35;
 
 /// A framed stream that a peer opened for consensus or the actors.
 #[derive(Debug)]
@@ -65,6 +67,7 @@ pub struct Routes {
     actors: Taker<NodeStream>,
     links: Taker<RawStream>,
     relayed: Taker<RawStream>,
+    hooks: Taker<RawStream>,
     meetings: Taker<RawStream>,
     clients: Taker<ClientConnection>,
     entrants: OnceLock<Judge>,
@@ -93,6 +96,11 @@ impl Routes {
     /// Takes clients' streams that other nodes pass on.
     pub fn to_relayed(&self, taker: impl Fn(RawStream) + Send + Sync + 'static) {
         set(&self.relayed, Box::new(taker));
+    }
+
+    /// Takes webhooks that other nodes forward.
+    pub fn to_hooks(&self, taker: impl Fn(RawStream) + Send + Sync + 'static) {
+        set(&self.hooks, Box::new(taker));
     }
 
     /// Takes streams of those who look for members.
@@ -126,13 +134,14 @@ impl Routes {
 
     /// Whether streams of this channel are handed over as plain bytes.
     pub(super) fn is_raw(channel: u8) -> bool {
-        matches!(channel, LINK_CHANNEL | GOSSIP_CHANNEL | RELAY_CHANNEL)
+        matches!(channel, LINK_CHANNEL | GOSSIP_CHANNEL | RELAY_CHANNEL | HOOK_CHANNEL)
     }
 
     pub(super) fn raw(&self, channel: u8, stream: RawStream) -> Option<RawStream> {
         let taker = match channel {
             LINK_CHANNEL => &self.links,
             GOSSIP_CHANNEL => &self.meetings,
+            HOOK_CHANNEL => &self.hooks,
             _ => &self.relayed,
         };
         give(taker, stream)

@@ -26,7 +26,9 @@ pub(crate) const LINES: &str = "application/x-ndjson";
 pub(super) async fn bounded(State(body_bytes_max): State<u64>, request: Request, next: Next) -> Response {
     let headers = request.headers();
     let is_too_large = announced_bytes(headers).is_some_and(|bytes| bytes > body_bytes_max);
-    if is_too_large && media_type(headers).as_deref() != Some(LINES) {
+    // A webhook applies the limit itself, so that the history of its definition shows the refusal.
+    let is_hook = request.uri().path().starts_with(super::hook::PREFIX);
+    if is_too_large && !is_hook && media_type(headers).as_deref() != Some(LINES) {
         return too_large("body", body_bytes_max).into_response();
     }
     match timeout(REQUEST_MAX, next.run(request)).await {

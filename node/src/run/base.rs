@@ -22,7 +22,7 @@ use crate::{
     remote::{RelayingConversation, Teller},
     session::{ClientConversation, RelayedConversation},
     source::Source,
-    trust::{JobTokens, Trust},
+    trust::Trust,
 };
 
 /// By then a start has touched all that it needs, also where many nodes start at once: gossip, an election, the first leases.
@@ -64,10 +64,9 @@ impl Base {
         config: Config,
         network: Network,
         source: Source,
-        (output, workers, jobs): (Output, Workers, JobTokens),
+        (output, workers, trust): (Output, Workers, Trust),
         (gate, service): (Gate, Gate),
     ) -> Self {
-        let trust = network.trust(&config, &source, jobs);
         Self {
             config,
             network,
@@ -99,6 +98,7 @@ impl Base {
         let work = (output.clone(), workers.clone());
         let dispatch = Dispatch::new(consensus.clone(), members, link, work, kept, about);
         self.spawn(dispatch.clone().follow());
+        self.spawn(dispatch.clone().post_notifications());
         self.spawn(give_up_leadership(consensus.clone()));
         self.spawn(Standing::new(self, consensus.clone()).watch());
         if let Some(schedule) = Schedule::configured(&self.config, &consensus, &network.readiness) {
@@ -130,6 +130,7 @@ impl Base {
     pub(super) fn serve(&self, door: &Door) {
         self.serve_nodes(door.clone());
         self.serve_clients(door);
+        self.serve_forwarded_hooks();
         let holding = self.holding.subscribe();
         let dispatch = move || holding.borrow().as_ref().map(|holding| holding.dispatch.clone());
         self.network.front.open(Cluster::new(self.source.clone(), self.trust.clone(), dispatch));
@@ -172,6 +173,15 @@ impl Base {
                 }
             }
             _ => agents.accept(ids::NodeKey(from.key.0), duplex),
+        });
+    }
+
+    fn serve_forwarded_hooks(&self) {
+        let tasks = self.tasks.clone();
+        let holding = self.holding.subscribe();
+        self.network.endpoint.routes().to_hooks(move |stream| {
+            let Some(Holding { dispatch, .. }) = holding.borrow().clone() else { return };
+            tasks.spawn(crate::remote::hook::serve(stream, |request| dispatch.deliver(request)));
         });
     }
 

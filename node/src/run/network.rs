@@ -100,6 +100,7 @@ impl Network {
             address: self.own.address.clone(),
             http_address: self.http.local_addr().to_string(),
             lease: config.lease.ttl + config.lease.skew,
+            notify: config.notify.clone(),
         }
     }
 

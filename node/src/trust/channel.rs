@@ -13,6 +13,7 @@ use quorla_ledger::ids::{NodeKey, RootId};
 use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 
+use super::secrets::{SecretAnswer, SecretError, SecretQuestion};
 use super::{Signed, Subject, Trust, TrustError};
 use crate::identity::{KeyId, PeerCertificate, Role, WrappingKey, root_id, subject_of};
 
@@ -33,6 +34,8 @@ enum Question {
     WrappingKey(RootId),
     /// How far are you with the roots?
     Show,
+    /// Encrypt or decrypt secrets.
+    Secret(SecretQuestion),
 }
 
 /// The answer. Append-only.
@@ -48,6 +51,7 @@ enum Answer {
     Denied(String),
     /// Not by me, or not now, for this reason.
     Failed(String),
+    Secret(Result<SecretAnswer, SecretError>),
 }
 
 /// How far a node is with the roots.
@@ -89,6 +93,17 @@ impl Trust {
         }
     }
 
+    pub(super) async fn ask_about_secret(
+        &self,
+        peer: &Peer,
+        question: SecretQuestion,
+    ) -> Result<Result<SecretAnswer, SecretError>, TrustError> {
+        match self.ask(peer, Question::Secret(question)).await? {
+            Answer::Secret(answer) => Ok(answer),
+            other => Err(other.into_error()),
+        }
+    }
+
     async fn ask(&self, peer: &Peer, question: Question) -> Result<Answer, TrustError> {
         let (transport, group) = (&self.shared.parts.transport, self.source().group().0);
         let asking = async {
@@ -115,6 +130,7 @@ impl Trust {
             }
             Question::WrappingKey(root) => self.answer_wrapping_key(from, root).await,
             Question::Show => Ok(Answer::Shown(self.how_far().await)),
+            Question::Secret(question) => Ok(Answer::Secret(self.answer_secret(from.key, &question).await)),
         };
         let answer = answer.unwrap_or_else(|error| match error {
             TrustError::Denied(reason) => Answer::Denied(reason),
@@ -214,7 +230,10 @@ mod tests {
     use rustls::pki_types::CertificateDer;
     use rustls::pki_types::pem::PemObject;
 
-    use super::{Answer, PeerCertificate, Question, Role, RootId, Shown, Standing, Subject, may_ask};
+    use super::{
+        Answer, PeerCertificate, Question, Role, RootId, SecretAnswer, SecretError, SecretQuestion, Shown, Standing,
+        Subject, may_ask,
+    };
     use crate::identity::{Credentials, write_dev_cluster};
 
     fn nodes() -> [PeerCertificate; 2] {
@@ -258,6 +277,9 @@ mod tests {
             ),
             (encode(&Answer::Denied("no".into())), vec![3, 2, b'n', b'o']),
             (encode(&Answer::Failed("no".into())), vec![4, 2, b'n', b'o']),
+            (encode(&Question::Secret(SecretQuestion::Open("a".into()))), vec![3, 1, 1, b'a']),
+            (encode(&Answer::Secret(Ok(SecretAnswer::OfAttempt(vec![])))), vec![5, 0, 2, 0]),
+            (encode(&Answer::Secret(Err(SecretError::Lost("a".into())))), vec![5, 1, 1, 1, b'a']),
         ] {
             assert_eq!(found.unwrap(), expected);
         }

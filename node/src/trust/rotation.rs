@@ -201,6 +201,12 @@ impl Trust {
             tracing::debug!(node = %name, why, "the rotation of the CA waits");
         }
         let Some(step) = next_step(ledger, now, &nodes) else { return };
+        if let Step::Activate(staged) = step
+            && let Some(staged) = ledger.root(staged)
+            && let Err(error) = self.hand_over_keys(consensus, &staged.root).await
+        {
+            return tracing::warn!(%error, "the rotation of the CA waits until the new root can open the secrets");
+        }
         let command = match step {
             Step::Activate(root) => Command::ActivateRoot { root },
             Step::Remove(root) => Command::RemoveRoot { root },

@@ -30,6 +30,7 @@ use quorla_ledger::token::TokenRole;
 use quorla_ledger::units::Millis;
 use quorla_node::answer::{About, Dispatch};
 use quorla_node::clock::SystemClock;
+use quorla_node::config::NotifyConfig;
 use quorla_node::endpoint::{ClientPeer, Shown};
 use quorla_node::front::Caller;
 use quorla_node::gossip::Members;
@@ -204,7 +205,8 @@ async fn start_actors(rig: &Rig, consensus: &Consensus, transport: &QuicTranspor
 fn about(key: KeyId) -> About {
     let (cluster_id, cluster_name, node) = (String::new(), String::new(), "n1".to_owned());
     let (address, http_address, lease) = (String::new(), String::new(), Duration::from_secs(11));
-    About { cluster_id, cluster_name, key, node, address, http_address, lease }
+    let notify = NotifyConfig { hosts: Vec::new(), secret: "notify".to_owned() };
+    About { cluster_id, cluster_name, key, node, address, http_address, lease, notify }
 }
 
 /// Somebody with a token for workers.

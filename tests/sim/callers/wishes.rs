@@ -1,9 +1,9 @@
 //! What a client program wants next, given what it was told so far.
 
-use quorla_client::QueueLimits;
+use quorla_client::{DefinitionChange, QueueLimits};
 use quorla_ledger::{
     Refusal, Reply,
-    command::{DrainOrder, Request, Tasks},
+    command::{DefinitionCommand, DrainOrder, Request, Tasks},
     ids::{JobId, NodeId},
     spec::{After, JobSpec, When},
     units::Millis,
@@ -15,6 +15,8 @@ use super::super::{
     workload,
     world::World,
 };
+
+mod definitions;
 
 /// In the calm a node is given back once no late request can drain it again, and after its deadline was seen to be kept.
 pub(in super::super) const UNDRAIN_AFTER_MS: u64 = 16_000;
@@ -41,6 +43,10 @@ pub(in super::super) struct Wishes {
     limits: Option<(String, QueueLimits)>,
     /// Uploads that it was promised and has not made an array of: their ids and tasks.
     uploads: Vec<(JobId, Tasks)>,
+    /// Definitions that it has yet to apply.
+    to_apply: Vec<&'static str>,
+    /// Set for the client that uses definitions, until it has removed its schedule.
+    has_schedule: bool,
 }
 
 impl Wishes {
@@ -49,7 +55,11 @@ impl Wishes {
     }
 
     pub(in super::super) const fn is_empty(&self) -> bool {
-        self.submits == 0 && self.drained.is_empty() && self.paused.is_empty() && self.perhaps_paused.is_empty()
+        self.submits == 0
+            && !self.has_schedule
+            && self.drained.is_empty()
+            && self.paused.is_empty()
+            && self.perhaps_paused.is_empty()
     }
 }
 
@@ -83,10 +93,17 @@ impl World {
             }
         }
         let wishes = &mut self.callers[caller.0].wishes;
+        if wishes.has_schedule && calm {
+            wishes.submits = 0;
+            return Some(self.wish_end_of_schedule(caller));
+        }
         if wishes.submits == 0 {
             return None;
         }
         wishes.submits -= 1;
+        if wishes.has_schedule {
+            return Some(self.wish_about_definitions(caller));
+        }
         if let Some((upload, tasks)) = wishes.uploads.pop() {
             return Some(self.wish_array_of(caller, upload, tasks));
         }
@@ -256,6 +273,12 @@ impl World {
             (ClientRequest::Pause { what, paused: true, .. }, Outcome::Unknown) => {
                 wishes.perhaps_paused.push(what.clone());
             }
+            (ClientRequest::Definition { command, .. }, Outcome::Done(_) | Outcome::Refused(_))
+                if matches!(**command, DefinitionCommand::Change { change: DefinitionChange::Remove, .. }) =>
+            {
+                wishes.has_schedule = false;
+            }
+            (_, Outcome::Done(Reply::GraphSubmitted { jobs })) => wishes.jobs.extend(jobs),
             (_, Outcome::Done(Reply::Submitted { job })) => wishes.jobs.push(*job),
             (ClientRequest::PutItems { request, .. }, Outcome::Done(Reply::ItemsPut { items: count, digest })) => {
                 wishes.uploads.push((request.id, Tasks::Items { count: *count, digest: *digest }));

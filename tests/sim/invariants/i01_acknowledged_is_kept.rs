@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorla_ledger::{Command, Reply, ids::JobId, memory::MemoryTables};
+use quorla_ledger::{Command, Reply, definition::DefinitionOutcome, ids::JobId, memory::MemoryTables};
 
 use super::{
     super::{messages::ClientRequest, server::exists},
@@ -24,10 +24,16 @@ impl Invariant for AcknowledgedIsKept {
 
     fn hear(&mut self, fact: &Fact<'_>) -> Result<(), String> {
         match fact {
-            Fact::Answered { outcome: Outcome::Done(Reply::Submitted { job }), .. } => {
-                if !self.expired.contains(job) {
-                    self.acknowledged.insert(*job);
-                }
+            Fact::Answered { outcome: Outcome::Done(reply), .. } => {
+                let jobs = match reply {
+                    Reply::Submitted { job } => vec![*job],
+                    Reply::GraphSubmitted { jobs } => jobs.clone(),
+                    Reply::Definition(DefinitionOutcome::Published(event)) => {
+                        event.runs.iter().map(|run| run.job_id).collect()
+                    }
+                    _ => Vec::new(),
+                };
+                self.acknowledged.extend(jobs.into_iter().filter(|job| !self.expired.contains(job)));
                 Ok(())
             }
             Fact::Answered { request: ClientRequest::Read { job }, outcome: Outcome::Seen { exists: false } }

@@ -94,6 +94,8 @@ fn named(request: &ClientRequest) -> Option<(Name, Vec<u8>)> {
         ClientRequest::Pause { what: Held::Job(job), paused, .. } => codec::encode(&("pause", job, paused)),
         ClientRequest::Pause { what: Held::Queue(queue), paused, .. } => codec::encode(&("pause queue", queue, paused)),
         ClientRequest::Limit { queue, limits, .. } => codec::encode(&("limit queue", queue, limits)),
+        ClientRequest::SubmitGraph { jobs, .. } => codec::encode(&("graph", jobs)),
+        ClientRequest::Definition { command, .. } => codec::encode(&("definition", command)),
         // Items are known by what they are and where they go, under the name of the array to be.
         ClientRequest::PutItems { .. } | ClientRequest::Read { .. } => return None,
     };

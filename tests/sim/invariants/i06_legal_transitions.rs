@@ -96,7 +96,7 @@ fn step(before: Option<Stage>, event: &Event) -> Option<Stage> {
 const fn stage_of(state: &JobState) -> Stage {
     match state {
         JobState::Delayed { .. } | JobState::Asked { .. } | JobState::Blocked { .. } => Stage::Accepted,
-        JobState::Queued { .. } => Stage::Queued,
+        JobState::Queued { .. } | JobState::RunningSteps { .. } => Stage::Queued,
         JobState::Running(_) => Stage::Running,
         JobState::Stopping { cause, .. } => Stage::Stopping(*cause),
         JobState::BackingOff { .. } => Stage::BackingOff,

@@ -45,6 +45,10 @@ impl PausedIsNotStarted {
                 self.queue_of.entry(*job).or_insert(queue);
             }
         }
+        // The ledger itself creates the jobs of definitions and graphs.
+        for (job, spec) in &committed.specs {
+            self.queue_of.entry(*job).or_insert_with(|| spec.queue.clone());
+        }
     }
 
     fn follow(&mut self, event: &Event) -> Result<(), String> {

@@ -1,26 +1,24 @@
-//! I10: nothing begins before what it waits for has ended, and has ended as it was to.
+//! I10: a job or an array starts only after the jobs in its `after` have ended in the required way, and is skipped only if one has not.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use quorla_ledger::{
     Reply,
     command::Command,
     event::Event,
     ids::JobId,
-    record::JobState,
     spec::{After, When},
 };
 
-use super::{Fact, Invariant};
+use super::{Committed, Fact, Invariant};
 
 /// See the module.
 #[derive(Debug, Default)]
 pub(super) struct WhatIsWaitedForHasEnded {
-    /// What jobs wait for, as their submitters said.
+    /// What jobs and arrays wait for, as their submitters said.
     after: BTreeMap<JobId, Vec<After>>,
-    ended: BTreeSet<JobId>,
-    /// How jobs have ended. Arrays are not known here.
-    states: BTreeMap<JobId, When>,
+    /// How jobs and arrays have ended.
+    ends: BTreeMap<JobId, When>,
 }
 
 impl Invariant for WhatIsWaitedForHasEnded {
@@ -30,53 +28,52 @@ impl Invariant for WhatIsWaitedForHasEnded {
 
     fn hear(&mut self, fact: &Fact<'_>) -> Result<(), String> {
         let Fact::Committed(committed) = fact else { return Ok(()) };
-        for (command, reply) in &committed.done {
-            if let (Command::Submit(submit), Reply::Submitted { job }) = (command, reply)
-                && !submit.spec.after.is_empty()
-                && *job == submit.request.id
-            {
-                self.after.insert(*job, submit.spec.after.clone());
-            }
+        committed.done.iter().for_each(|done| self.learn(done));
+        committed.events().try_for_each(|event| self.follow(event, committed))?;
+        let jobs = committed.jobs.iter().filter_map(|record| Some((record.id, record.extras.as_ref()?.unmet?)));
+        let arrays = committed.ended_arrays.iter().filter_map(|array| Some((array.id, array.unmet?)));
+        match jobs.chain(arrays).find(|(_, unmet)| self.is_met(*unmet) != Some(false)) {
+            Some((job, unmet)) => Err(format!("{job} was skipped, although {unmet:?} holds, or still can")),
+            None => Ok(()),
         }
-        for record in &committed.jobs {
-            let state = match record.state {
-                JobState::Succeeded { .. } => When::Success,
-                JobState::Failed { .. } | JobState::DeadlineExceeded { .. } => When::Failure,
-                JobState::Cancelled { .. } => When::End,
-                _ => continue,
-            };
-            self.states.insert(record.id, state);
-            if let Some(unmet) = record.extras.as_ref().and_then(|extras| extras.unmet)
-                && (unmet.when == When::End || self.states.get(&unmet.job) == Some(&unmet.when))
-            {
-                return Err(format!("{} was skipped, although {unmet:?} holds", record.id));
-            }
-        }
-        committed.events().try_for_each(|event| self.follow(event))
     }
 }
 
 impl WhatIsWaitedForHasEnded {
-    fn follow(&mut self, event: &Event) -> Result<(), String> {
-        match event {
-            Event::JobEnded(job) => {
-                self.ended.insert(*job);
-                Ok(())
+    fn learn(&mut self, done: &(Command, Reply)) {
+        match done {
+            (Command::Submit(submit), Reply::Submitted { job }) => {
+                self.after.insert(*job, submit.spec.after.clone());
             }
-            Event::AttemptAssigned { job, .. } => {
-                let after = self.after.get(job).into_iter().flatten();
-                match { after }.find(|after| !self.is_met(**after)) {
-                    None => Ok(()),
-                    Some(after) => Err(format!("{job} begins, although {after:?} does not hold")),
-                }
+            (Command::SubmitArray(submit), Reply::Submitted { job }) => {
+                self.after.insert(*job, submit.spec.after.clone());
             }
-            _ => Ok(()),
+            (Command::SubmitGraph(graph), Reply::GraphSubmitted { jobs }) => {
+                let with_id = |&(position, when): &(u8, When)| After { job: jobs[usize::from(position)], when };
+                let after = graph.jobs.iter().map(|job| job.after.iter().map(with_id).collect());
+                self.after.extend(jobs.iter().copied().zip(after));
+            }
+            _ => {}
         }
     }
 
-    /// Whether a job may begin after this one, as far as that is known.
-    fn is_met(&self, After { job, when }: After) -> bool {
-        let state = self.states.get(&job);
-        self.ended.contains(&job) && (when == When::End || state.is_none_or(|state| *state == when))
+    fn follow(&mut self, event: &Event, committed: &Committed) -> Result<(), String> {
+        match event {
+            Event::JobEnded(job) => self.ends.extend(committed.end_of(*job).map(|end| (*job, end))),
+            Event::AttemptAssigned { job, .. } => {
+                let owner = job.of_task().map_or(*job, |(array, _)| array);
+                let mut after = self.after.get(&owner).into_iter().flatten();
+                if let Some(after) = after.find(|after| self.is_met(**after) != Some(true)) {
+                    return Err(format!("{job} begins, although {after:?} does not hold"));
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// `None` if that job has not ended.
+    fn is_met(&self, After { job, when }: After) -> Option<bool> {
+        self.ends.get(&job).map(|end| when == When::End || *end == when)
     }
 }

@@ -32,7 +32,7 @@ impl Invariant for KeysTakeTurns {
     fn hear(&mut self, fact: &Fact<'_>) -> Result<(), String> {
         let Fact::Committed(committed) = fact else { return Ok(()) };
         self.learn(committed);
-        committed.events().try_for_each(|event| self.follow(event))
+        committed.events().try_for_each(|event| self.follow(event, committed))
     }
 }
 
@@ -54,9 +54,14 @@ impl KeysTakeTurns {
         }
     }
 
-    fn follow(&mut self, event: &Event) -> Result<(), String> {
+    fn follow(&mut self, event: &Event, committed: &Committed) -> Result<(), String> {
         match event {
             Event::AttemptAssigned { job, .. } => self.begin(*job),
+            // A run has no attempts. It needs the turn of its key to start a step.
+            Event::JobSubmitted(job) => {
+                let run = committed.specs[job].origin.as_ref().and_then(|origin| origin.run);
+                run.map_or(Ok(()), |run| self.begin(run))
+            }
             Event::JobPaused { job, .. } => {
                 self.jobs.get_mut(job).into_iter().for_each(|known| known.lets_pass = true);
                 Ok(())

@@ -41,7 +41,7 @@ fn check(tables: &MemoryTables, array: JobId) -> Result<(), String> {
         let Some(task) = task_record(&|key| tables.read(key), array.task_at(index)) else { continue };
         let never_ran = task.attempts_made == 0;
         let count = match task.state {
-            JobState::Delayed { .. } => &mut counted.waiting,
+            JobState::Delayed { .. } | JobState::Blocked { .. } => &mut counted.waiting,
             JobState::Queued { .. } if never_ran => &mut counted.waiting,
             JobState::Queued { .. } => &mut counted.queued,
             JobState::Running(_) => &mut counted.running,
@@ -51,7 +51,10 @@ fn check(tables: &MemoryTables, array: JobId) -> Result<(), String> {
             JobState::Failed { .. } => &mut counted.failed,
             JobState::Cancelled { .. } => &mut counted.cancelled,
             JobState::DeadlineExceeded { .. } => &mut counted.deadline_exceeded,
-            JobState::Waiting { .. } | JobState::Closing { .. } | JobState::Asked { .. } | JobState::Blocked { .. } => {
+            JobState::Waiting { .. }
+            | JobState::Closing { .. }
+            | JobState::Asked { .. }
+            | JobState::RunningSteps { .. } => {
                 return Err(format!("a task of {array} waits for another job"));
             }
         };

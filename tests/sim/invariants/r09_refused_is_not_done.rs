@@ -24,6 +24,7 @@ impl Invariant for RefusedIsNotDone {
                 request:
                     ClientRequest::Submit { request, .. }
                     | ClientRequest::SubmitArray { request, .. }
+                    | ClientRequest::Definition { request, .. }
                     | ClientRequest::Retry { request, .. },
                 outcome: Outcome::Refused(_) | Outcome::NotDone,
             } => {

@@ -13,6 +13,7 @@ use super::shared::{Finished, Shared};
 use super::{ProcessError, SpecRefusal, directories, validate};
 use crate::output::{Recorder, Stream};
 use crate::process::environment::environment;
+use crate::process::mask::Mask;
 use crate::process::outcome::{self, Exit, ProcessOutcome, Usage};
 use crate::process::spec::{ProcessSpec, User, WorkingDirectory};
 use crate::process::wire::Spawn;
@@ -51,15 +52,19 @@ impl Attempt {
             WorkingDirectory::Named(path) => (false, path),
         };
         let (input, stdin) = Input::new(spec.stdin).map_err(ProcessError::MakePipes)?;
-        let (stdout, stdout_end) = Output::new(spec.output_tail_bytes).map_err(ProcessError::MakePipes)?;
-        let (stderr, stderr_end) = Output::new(spec.output_tail_bytes).map_err(ProcessError::MakePipes)?;
+        let mask = Mask::new(spec.secrets.iter().map(|(_, value)| value));
+        let (stdout, stdout_end) =
+            Output::new(spec.output_tail_bytes, mask.clone()).map_err(ProcessError::MakePipes)?;
+        let (stderr, stderr_end) = Output::new(spec.output_tail_bytes, mask).map_err(ProcessError::MakePipes)?;
         let program = [spec.program.clone()];
+        let mut variables = spec.environment;
+        variables.extend(spec.secrets.into_iter().map(|(name, value)| (name, value.expose().to_owned())));
         let spawn = Spawn {
             fence,
             directory: std::os::unix::ffi::OsStrExt::as_bytes(directory.as_os_str()).to_vec(),
             fresh,
             arguments: program.into_iter().chain(spec.arguments).map(String::into_bytes).collect(),
-            environment: environment(&spec.identity, &spec.environment, &directory),
+            environment: environment(&spec.identity, &variables, &directory),
             limits: spec.limits,
             user,
         };

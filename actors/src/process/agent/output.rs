@@ -8,6 +8,7 @@ use rustix::pipe::{PipeFlags, pipe_with};
 use tokio::net::unix::pipe::{Receiver, Sender};
 
 use crate::output::RECORD_BYTES_MAX;
+use crate::process::mask::Mask;
 use crate::process::outcome::Tail;
 use crate::process::ring::Ring;
 
@@ -24,6 +25,8 @@ pub(super) struct Output {
 
 /// What was read.
 struct Taken {
+    /// Hides secrets before anything is kept.
+    mask: Option<Box<Mask>>,
     ring: Ring,
     /// What no recorder has yet; nothing without one.
     unrecorded: Option<Vec<u8>>,
@@ -31,12 +34,15 @@ struct Taken {
 
 impl Output {
     /// Makes the pipe; gives the attempt's end too.
-    pub(super) fn new(tail_bytes_max: u32) -> io::Result<(Self, OwnedFd)> {
+    pub(super) fn new(tail_bytes_max: u32, mask: Option<Mask>) -> io::Result<(Self, OwnedFd)> {
         let (ours, theirs) = pipe_with(PipeFlags::CLOEXEC)?;
         rustix::fs::fcntl_setfl(&ours, OFlags::NONBLOCK)?; // Only ours: programs expect blocking output.
         let pipe = Some(Receiver::from_owned_fd_unchecked(ours)?);
         let bytes_max = usize::try_from(tail_bytes_max).expect("at most 64 Ki");
-        Ok((Self { pipe, taken: Taken { ring: Ring::new(bytes_max), unrecorded: None } }, theirs))
+        Ok((
+            Self { pipe, taken: Taken { mask: mask.map(Box::new), ring: Ring::new(bytes_max), unrecorded: None } },
+            theirs,
+        ))
     }
 
     /// Keeps what is read from now on for a recorder, too.
@@ -57,6 +63,7 @@ impl Output {
         let open = pipe.readable().await.is_ok() && read(&mut self.taken, TURN_BYTES, |bytes| pipe.try_read(bytes));
         if !open {
             self.pipe = None;
+            self.taken.end();
         }
     }
 
@@ -65,12 +72,32 @@ impl Output {
         if let Some(pipe) = self.pipe.take() {
             // Not `try_read`, which reads nothing until the runtime has seen the pipe readable.
             read(&mut self.taken, REST_BYTES, |bytes| Ok(rustix::io::read(pipe.as_fd(), bytes)?));
+            self.taken.end();
         }
     }
 
     /// The newest bytes of all that was taken.
     pub(super) fn into_tail(self) -> Tail {
         self.taken.ring.into_tail()
+    }
+}
+
+impl Taken {
+    fn push(&mut self, bytes: &[u8]) {
+        let masked = self.mask.as_mut().map(|mask| mask.push(bytes));
+        self.keep(masked.as_deref().unwrap_or(bytes));
+    }
+
+    /// Keeps what the mask has held back. Nothing is read afterwards.
+    fn end(&mut self) {
+        if let Some(mask) = self.mask.take() {
+            self.keep(&mask.finish());
+        }
+    }
+
+    fn keep(&mut self, bytes: &[u8]) {
+        self.ring.push(bytes);
+        self.unrecorded.iter_mut().for_each(|unrecorded| unrecorded.extend(bytes));
     }
 }
 
@@ -82,8 +109,7 @@ fn read(into: &mut Taken, bytes_max: usize, source: impl Fn(&mut [u8]) -> io::Re
         match source(&mut bytes) {
             Ok(0) => return false,
             Ok(length) => {
-                into.ring.push(&bytes[..length]);
-                into.unrecorded.iter_mut().for_each(|unrecorded| unrecorded.extend(&bytes[..length]));
+                into.push(&bytes[..length]);
                 taken += length;
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}

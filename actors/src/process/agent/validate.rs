@@ -71,7 +71,7 @@ pub enum SpecRefusal {
 }
 
 pub(super) fn check(spec: &ProcessSpec) -> Result<(), SpecRefusal> {
-    let names = spec.environment.iter().map(|(name, _)| name);
+    let names = spec.environment.iter().map(|(name, _)| name).chain(spec.secrets.iter().map(|(name, _)| name));
     if let Some(name) = names.clone().find(|name| name.is_empty() || name.contains('=')) {
         return Err(SpecRefusal::VariableNameIsInvalid(name.clone()));
     }
@@ -79,7 +79,8 @@ pub(super) fn check(spec: &ProcessSpec) -> Result<(), SpecRefusal> {
     let identity = [&spec.identity.job_id, &spec.identity.node, &spec.program];
     let strings = identity.into_iter().chain(&spec.arguments).chain(names).chain(values);
     let directory = directory_bytes(&spec.directory)?;
-    let all = strings.map(String::as_bytes).chain([directory]);
+    let secrets = spec.secrets.iter().map(|(_, value)| value.expose().as_bytes());
+    let all = strings.map(String::as_bytes).chain(secrets).chain([directory]);
     if all.clone().any(|bytes| bytes.contains(&0)) {
         return Err(SpecRefusal::CommandHoldsNul);
     }

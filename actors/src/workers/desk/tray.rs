@@ -155,6 +155,7 @@ mod tests {
             state: None,
             awaited: Vec::new(),
             is_rated: false,
+            has_secrets: false,
         };
         Box::new(Start { order, number: 1, deadline: None, work })
     }

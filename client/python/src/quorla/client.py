@@ -7,9 +7,9 @@ import json
 import logging
 import os
 import re
-import secrets
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from secrets import token_hex
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
 
@@ -18,7 +18,16 @@ from quorla.errors import JobNotSucceeded, NotNow, OutcomeUnknown, QuorlaError, 
 from quorla.payload import to_bytes, to_json
 from quorla.streams import resumed
 from quorla.transport import ANSWER_WITHIN, Transport
-from quorla.types import EventView, JobSummary, JobView, QueueView
+from quorla.types import (
+    DefinitionApplied,
+    DefinitionSummary,
+    EventPublished,
+    EventView,
+    JobSummary,
+    JobView,
+    QueueView,
+    SecretView,
+)
 from quorla.views import ENDED, Attempt, Followed, Gap, JobId, Output
 
 if TYPE_CHECKING:
@@ -80,13 +89,27 @@ class Client:
         """Sends a request to any route; a node describes them at `/docs`. A request that changes something has an
         idempotency key, so it takes effect once. It is repeated for `patience` seconds, by default those of the client.
         """
+        written = None if body is None else to_json(body)
+        return self._send(method, path, written, key=key, within=within, patience=patience)
+
+    def _send(
+        self,
+        method: str,
+        path: str,
+        body: str | None,
+        *,
+        key: str | None,
+        within: float = ANSWER_WITHIN,
+        patience: float | None = None,
+    ) -> Any:
+        """As `ask`, with a body that is JSON already."""
         headers = {"accept": "application/json"}
         if method != "GET":
-            headers["idempotency-key"] = key or secrets.token_hex(16)
+            headers["idempotency-key"] = key or token_hex(16)
         written = None
         if body is not None:
             headers["content-type"] = "application/json"
-            written = to_json(body).encode()
+            written = body.encode()
         tries = self.transport.tries(changes=method != "GET", patience=patience)
         answer = self.transport.ask(method, path, body=written, headers=headers, within=within, tries=tries)
         return json.loads(answer.data) if answer.data else None
@@ -102,6 +125,48 @@ class Client:
     def submit_many(self, many: Iterable[Sequence[str] | JobRequest]) -> builtins.list[JobId | QuorlaError]:
         """Submits many jobs. What became of each, in their order: its id, or the error that `submit` would raise."""
         return batch.submit(self.transport, [jobs.request(job) for job in many])
+
+    def submit_graph(self, many: Iterable[JobRequest], *, idempotency_key: str | None = None) -> builtins.list[JobId]:
+        """Submits up to 100 jobs of `quorla.job` or `quorla.call`: all of them, or none. A job can wait for earlier
+        ones by name: `after=[{"name": "build"}]`. Returns their ids, in the same order.
+        """
+        graph = {"jobs": [jobs.in_graph(job) for job in many]}
+        return [JobId(job) for job in self.ask("POST", "/v1/graphs", graph, key=idempotency_key)["job_ids"]]
+
+    def apply_definition(self, definition: Mapping[str, Any], *, dry_run: bool = False) -> DefinitionApplied:
+        """Creates a definition, or a new version of it. It has a `name`, a `job` or `steps`, and optionally `on`, as
+        `POST /v1/definitions` describes. With `dry_run`, it is only checked.
+        """
+        applied: DefinitionApplied = self.ask("POST", f"/v1/definitions?dry_run={to_json(dry_run)}", dict(definition))
+        return applied
+
+    def definitions(self) -> Iterator[DefinitionSummary]:
+        """All definitions, sorted by name."""
+        after = None
+        while True:
+            page = self.ask("GET", f"/v1/definitions{_query('after', after)}")
+            yield from page["definitions"]
+            after = page["next"]
+            if after is None:
+                return
+
+    def start_run(self, name: str, value: Any = None, *, idempotency_key: str | None = None) -> JobId:
+        """Starts a definition, or else a function that a worker offers. The value is its input, as JSON; without one,
+        the definition's own input is used. The run is a job, so `wait` waits for it.
+        """
+        started = self.ask("POST", f"/v1/runs/{quote(name, safe='')}", value, key=idempotency_key)
+        return JobId.of(started["job_id"], existing=started["existing"] and idempotency_key is not None)
+
+    def publish(
+        self, event: str, value: Any = None, *, from_job: str | None = None, idempotency_key: str | None = None
+    ) -> EventPublished:
+        """Starts a run for each definition that reads the event, with this value as JSON input. An event without
+        readers is not stored. It does not start the definition of `from_job`, by default the job that runs this
+        program. In a function of a worker, use `job.publish`.
+        """
+        path = f"/v1/events/{quote(event, safe='')}{_query('from', from_job or os.environ.get('QUORLA_JOB_ID'))}"
+        published: EventPublished = self._send("POST", path, to_json(value), key=idempotency_key)
+        return published
 
     def call(
         self,
@@ -192,9 +257,27 @@ class Client:
         state: str = self.ask("POST", f"{_path(job)}/cancel", {"reason": reason})["state"]
         return state
 
-    def retry(self, job: str) -> JobId:
-        """Submits a job anew that has ended, as a new job."""
-        return JobId(self.ask("POST", f"{_path(job)}/retry")["job_id"])
+    def retry(self, job: str, *, from_step: str | None = None, value: Any = None) -> JobId:
+        """Runs an ended job again, as a new job. A run of a definition repeats the steps that did not succeed, and
+        `from_step`, with all steps that wait for them. `value` replaces the input.
+        """
+        route = "retry" if from_step is None and value is None else f"rerun{_query('from', from_step)}"
+        return JobId(self.ask("POST", f"{_path(job)}/{route}", value)["job_id"])
+
+    def secrets(self) -> builtins.list[SecretView]:
+        """All secrets by name, without their values."""
+        return list(self.ask("GET", "/v1/secrets")["secrets"])
+
+    def set_secret(self, name: str, value: str, *, idempotency_key: str | None = None) -> int:
+        """Creates a secret or replaces its value, and returns its version. Only for administrators. A job gets the
+        value with the option `secrets={"VARIABLE": name}`.
+        """
+        changed = self.ask("POST", f"/v1/secrets/{quote(name, safe='')}", {"value": value}, key=idempotency_key)
+        return int(changed["version"])
+
+    def remove_secret(self, name: str, *, idempotency_key: str | None = None) -> None:
+        """Removes a secret. Jobs that name it can no longer start. Only for administrators."""
+        self.ask("DELETE", f"/v1/secrets/{quote(name, safe='')}", key=idempotency_key)
 
     def follow(
         self, job: str, *, stream: str | None = None, after: Output | None = None, result: bool = True
@@ -257,6 +340,11 @@ def _accepted(job: str, missed: NotNow) -> OutcomeUnknown:
 def _why_waiting(job: JobView) -> str | None:
     """Why a job has not started, or that the node which ran it is gone. None if there is no such reason."""
     return job["reason"] if job["state"] in ("queued", "delayed", "running") else None
+
+
+def _query(name: str, value: str | None) -> str:
+    """A query with one optional parameter."""
+    return "" if value is None else f"?{urlencode({name: value})}"
 
 
 def _path(job: str) -> str:

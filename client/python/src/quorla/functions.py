@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import inspect
 import json
 import logging
@@ -11,6 +12,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Callable
 
 from quorla.calls import GIVEN_UP, Outcome
+from quorla.errors import Refused
 from quorla.jobs import RESULT_BYTES_MAX
 from quorla.memory import Memory
 from quorla.payload import to_bytes, to_json
@@ -20,6 +22,7 @@ from quorla.writes import Writes
 
 if TYPE_CHECKING:
     from quorla.client import Client
+    from quorla.types import EventPublished
 
 REASON_BYTES_MAX = 256
 FAILED = 1
@@ -97,6 +100,17 @@ class Job(Steps):
     def left(self) -> str | None:
         """The state as JSON, if the function has changed it and succeeded."""
         return self._memory.left
+
+    def publish(self, event: str, value: Any = None) -> EventPublished:
+        """Publishes an event with this value. It does not start the definition that created this job. If the function
+        begins again and repeats the event with the same value, that has no effect, as long as idempotency keys are
+        remembered.
+        """
+        if self._client is None:
+            raise Refused("publish an event: this job was made without a client", code="invalid_request")
+        digest = hashlib.sha256(to_json([event, value]).encode()).hexdigest()
+        key = f"{self.id}-{digest}-{self._next(digest)}"
+        return self._client.publish(event, value, from_job=self.id, idempotency_key=key)
 
     def progress(self, share: float | str | None = None, message: str = "") -> None:
         """Tells the share that is done, from 0 to 1, and a word for people; either may be alone. The last word of each

@@ -11,7 +11,7 @@ from quorla.types import Options
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-__all__ = ["RESULT_BYTES_MAX", "Options", "call", "job", "request"]
+__all__ = ["RESULT_BYTES_MAX", "Options", "call", "in_graph", "job", "request"]
 
 RESULT_BYTES_MAX = 64 * 1024
 """Bytes of what a function gives, and of the message of one that fails."""
@@ -36,6 +36,15 @@ def call(function: str, value: Any = None, *, version: str | None = None, **opti
 def request(asked: Sequence[str] | dict[str, Any], **options: Unpack[Options]) -> dict[str, Any]:
     """The job of a command, or one that was made before."""
     return {**asked, **_written(options)} if isinstance(asked, dict) else job(asked, **options)
+
+
+def in_graph(asked: dict[str, Any]) -> dict[str, Any]:
+    """A job of a graph, where the names in its `after` are sent separately from the ids."""
+    after = asked.get("after", [])
+    if not all(isinstance(other, dict) for other in after):
+        raise TypeError("after is a list of dictionaries: [{'name': 'build'}, {'job': job_id, 'when': 'end'}]")
+    by_id = [other for other in after if "name" not in other]
+    return {"job": {**asked, "after": by_id}, "after": [other for other in after if "name" in other]}
 
 
 def _written(options: Options) -> dict[str, Any]:

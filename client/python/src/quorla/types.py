@@ -32,6 +32,8 @@ class JobView(TypedDict):
     """Its name."""
     node: str | None
     """The node of its latest attempt."""
+    origin: dict[str, Any] | None
+    """The definition that created it."""
     paused: dict[str, Any] | None
     """Who paused it, while it has not ended."""
     phase: str | None
@@ -48,6 +50,8 @@ class JobView(TypedDict):
     """What that function gave, once it has succeeded; JSON where the library of the worker made it."""
     retry_of: str | None
     """The ended job that this one repeats."""
+    run_steps: list[RunStepView]
+    """If it is a run of a definition with steps: all of them, in order."""
     started_ms: int | None
     """When its latest attempt was assigned."""
     state: str
@@ -221,6 +225,77 @@ class QueueView(TypedDict):
     """Jobs that wait for a node; in a paused queue for that, too."""
 
 
+class RunStepView(TypedDict):
+    """A step of a run."""
+
+    job: JobSummary | None
+    """Its job or array, if it has one that is still kept."""
+    name: str
+    """Its name."""
+    reason: str | None
+    """Why it is pending or skipped, or that its result is from an earlier run."""
+    state: str
+    """How far it is."""
+
+
+class DefinitionApplied(TypedDict):
+    """What applying a definition did, or would do."""
+
+    changed: bool
+    """Whether that version is new."""
+    name: str
+    """Its name."""
+    next_due_ms: int | None
+    """When its schedule is due next."""
+    previous: dict[str, Any] | None
+    """The version that it replaces, if any."""
+    version: int
+    """Its version afterwards; 1 for a new definition."""
+    warnings: list[str]
+    """What will keep it from working, such as a missing secret."""
+
+
+class DefinitionSummary(TypedDict):
+    """A definition in a list."""
+
+    last_run: JobSummary | None
+    """Its newest run, if that is still kept."""
+    name: str
+    """Its name."""
+    next_due_ms: int | None
+    """When its schedule is due next."""
+    on: dict[str, dict[str, Any]] | dict[str, dict[str, str]] | dict[str, str] | None
+    """What starts it."""
+    paused: dict[str, Any] | None
+    """Set while it is paused."""
+    version: int
+    """Its current version."""
+
+
+class EventPublished(TypedDict):
+    """What an event has started."""
+
+    paused: list[str]
+    """Definitions that read the event, and got no run because they are paused."""
+    runs: list[dict[str, str]]
+    """One run for each definition that reads the event."""
+
+
+class SecretView(TypedDict):
+    """A secret, without its value."""
+
+    by: str
+    """Who set it: the name of a token, or the fingerprint of a key."""
+    changed_ms: int
+    """When it was last set, in milliseconds since 1970."""
+    lost: bool
+    """True if the cluster was restored without the key of this secret. It must be set again."""
+    name: str
+    """Its name."""
+    version: int
+    """How often it was set."""
+
+
 class Options(TypedDict, total=False):
     """Options of a job: all its fields except the command or function. `docs/JOBS.md` explains them."""
 
@@ -252,6 +327,8 @@ class Options(TypedDict, total=False):
     """A name for people. Default: the program's file name, chosen by the server."""
     not_before_ms: int
     """Not before this time, in milliseconds since 1970. Default: at once."""
+    notify: str
+    """A URL to which its end is posted. The nodes' configuration must allow its host. Default: none."""
     output_tail_bytes: int
     """Bytes kept of the end of each output stream. Default: 8 KiB, at most 64 KiB."""
     priority: int
@@ -268,6 +345,8 @@ class Options(TypedDict, total=False):
     """When a failed attempt is followed by another. Default: one attempt."""
     run_as: str
     """The user that it runs as: a name of the node's `/etc/passwd`, or `uid:gid`. Default: the node's own."""
+    secrets: dict[str, str]
+    """Variables whose values are secrets: the name of the variable, and the name of the secret. Default: none."""
     stdin: str | bytes
     """Standard input. Default: empty."""
     timeouts: dict[str, int]

@@ -7,7 +7,7 @@ use quorla_ledger::{
     ids::{JobId, NodeId, Principal},
     outcome::Deadline,
     record::{JobState, Stored},
-    spec::{Backoff, RetryPolicy, Timeouts},
+    spec::{After, Backoff, RetryPolicy, Timeouts, When},
     units::{Bytes, Millis},
 };
 
@@ -43,6 +43,7 @@ fn record() -> ArrayRecord {
         running_max: Some(10),
         items_of: Some(JobId(11)),
         item_bytes_max: 12,
+        run: None,
     }
 }
 
@@ -73,6 +74,8 @@ fn progress(state: ArrayState) -> ArrayProgress {
         tail_bytes: Bytes(15),
         borrowers: 16,
         paused: Some(pause()),
+        after: Vec::new(),
+        unmet: None,
     }
 }
 
@@ -85,6 +88,7 @@ const fn name(state: ArrayState) -> &'static str {
         ArrayState::Expiring { step: ExpiryStep::Tasks(_), .. } => "ProgressExpiringTasks",
         ArrayState::Expiring { step: ExpiryStep::Items(_), .. } => "ProgressExpiringItems",
         ArrayState::Expiring { step: ExpiryStep::Rest, .. } => "ProgressExpiringRest",
+        ArrayState::Blocked { .. } => "ProgressBlocked",
     }
 }
 
@@ -116,6 +120,11 @@ fn records_of_arrays_keep_their_bytes() {
             kept_bytes: Bytes(4),
         }),
     );
+    let after = After { job: job(), when: When::End };
+    let blocked =
+        ArrayProgress { after: vec![after], unmet: Some(after), ..progress(ArrayState::Blocked { since: at }) };
+    golden.check(name(blocked.state), &Stored::V1(blocked));
+    golden.check("ArrayOfRun", &Stored::V1(ArrayRecord { run: Some(JobId(3)), ..record() }));
     let mut page = TaskPage::default();
     page.mark(9);
     golden.check("Page", &Stored::V1(page));

@@ -8,17 +8,19 @@ use quorla_ledger::{
     codec::{self, Decoded},
     command::{
         AdmitStorage, AnswerQuestion, Assign, AwaitSteps, BeginGeneration, ChangeState, Command, CreateToken,
-        DrainNode, DrainOrder, EndAttempt, FoundCluster, LabelNode, PutItems, RedeemToken, RegisterNode, Request,
-        RequestStep, RevokeKey, StageRoot, StateChange, Submit, SubmitArray, Tasks,
+        DefinitionCommand, DrainNode, DrainOrder, EndAttempt, FoundCluster, GraphSpec, LabelNode, PutItems,
+        RedeemToken, RegisterNode, Request, RequestStep, RevokeKey, StageRoot, StateChange, Submit, SubmitArray,
+        SubmitGraph, Tasks,
     },
     disk::DiskLevel,
     ids::{
         BootId, ChainHash, ClusterId, Epoch, Fence, JobId, KeyId, NodeId, NodeKey, Principal, RootId, StorageId,
         TokenId,
     },
+    notification::NoteTry,
     outcome::{AttemptEnd, Exit, Progress, StartFailure, Tail, Tails, Usage},
     question::{Answer, Question},
-    spec::{Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Resources, RetryPolicy, Timeouts},
+    spec::{Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Resources, RetryPolicy, Timeouts, When},
     step::Requester,
     token::TokenRole,
     trust::NewRoot,
@@ -80,6 +82,10 @@ fn name(command: &Command) -> &'static str {
         Command::AnswerQuestion(_) => "AnswerQuestion",
         Command::ChangeState(_) => "ChangeState",
         Command::LimitQueue { .. } => "LimitQueue",
+        Command::Secret(_) => "Secret",
+        Command::Definition(_) => "Definition",
+        Command::SubmitGraph(_) => "SubmitGraph",
+        Command::Notification(_) => "Notification",
     }
 }
 
@@ -127,6 +133,9 @@ pub(super) fn rich_spec() -> JobSpec {
         restart: Default::default(),
         key: None,
         after: Vec::new(),
+        secrets: BTreeMap::new(),
+        notify: None,
+        origin: None,
     }
 }
 
@@ -242,6 +251,13 @@ fn about_steps() -> Vec<Command> {
             change: StateChange::Rollback { to: 300 },
         }),
         Command::LimitQueue { request: request(None), queue: "queue".into(), limits: queue_limits() },
+        DefinitionCommand::AdvanceRun { run: job() }.into(),
+        Command::SubmitGraph(SubmitGraph {
+            request: request(None),
+            jobs: vec![GraphSpec { spec: rich_spec(), after: vec![(3, When::End)] }],
+            seed: 7,
+        }),
+        Command::Notification(NoteTry { job: job(), number: 2, failure: Some("refused".into()) }),
     ]
 }
 

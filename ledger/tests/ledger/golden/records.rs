@@ -9,6 +9,7 @@ use quorla_ledger::{
         BootId, ChainHash, ClusterId, Epoch, Fence, JobId, KeyId, NodeId, NodeKey, Principal, RaftId, RootId,
         StorageId, TokenId,
     },
+    notification::{NotificationTry, PendingNotification},
     outcome::{AttemptEnd, Deadline, Exit, Failure, StartFailure, StopCause, Tail, Tails, Usage},
     record::{
         AttemptRecord, ClusterRecord, Course, DepartedRecord, Drain, JobRecord, JobState, MetaRecord, NodeRecord,
@@ -128,7 +129,14 @@ fn records_keep_their_bytes() {
     }
     check_waiting_jobs(&mut golden);
     steps::check(&mut golden);
+    check_notifications(&mut golden);
     golden.finish();
+}
+
+fn check_notifications(golden: &mut Golden) {
+    let tries = vec![NotificationTry { number: 2, at_ms: 9, failure: Some("refused".into()) }];
+    golden.check("NotificationTries", &Stored::V1(tries.clone()));
+    golden.check("Notification", &Stored::V1(PendingNotification { job: job_record(ended()), due: Millis(9), tries }));
 }
 
 fn check_waiting_jobs(golden: &mut Golden) {
@@ -137,6 +145,8 @@ fn check_waiting_jobs(golden: &mut Golden) {
         JobState::Closing { end: Box::new(ended()) },
         JobState::Asked { since: Millis(9) },
         JobState::Blocked { since: Millis(9) },
+        JobState::RunningSteps { since: Millis(9) },
+        JobState::Failed { at: Millis(9), failure: Failure::Step { name: "a".into() } },
     ] {
         let record = JobRecord { extras: Some(Box::new(steps::job_extras())), ..job_record(state) };
         golden.check(state_name(&record.state), &Stored::V1(record));
@@ -309,6 +319,8 @@ const fn state_name(state: &JobState) -> &'static str {
         JobState::Closing { .. } => "JobClosing",
         JobState::Asked { .. } => "JobAsked",
         JobState::Blocked { .. } => "JobBlocked",
+        JobState::RunningSteps { .. } => "JobRunningSteps",
+        JobState::Failed { failure: Failure::Step { .. }, .. } => "JobFailedByStep",
     }
 }
 

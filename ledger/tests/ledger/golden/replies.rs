@@ -1,6 +1,7 @@
 //! Replies travel between nodes and are remembered with requests: every variant, refusals and their reasons included.
 
 use quorla_ledger::{
+    definition::{DefinitionOutcome, DefinitionRefusal},
     ids::{ChainHash, Epoch, Fence, JobId, NodeId, RaftId, RootId},
     limits::Limit,
     record::JobState,
@@ -52,6 +53,9 @@ fn replies() -> Vec<Reply> {
         Reply::Answered,
         Reply::StateChanged,
         Reply::QueueLimitsSet,
+        Reply::TryNoted,
+        Reply::Definition(DefinitionOutcome::Done),
+        Reply::GraphSubmitted { jobs: vec![JobId(300)] },
     ]
 }
 
@@ -129,6 +133,7 @@ fn refusals_of_steps_and_keys() -> Vec<Refusal> {
         Refusal::StateIsInUse { job: JobId(3) },
         Refusal::LimitedQueuesAreExhausted,
         Refusal::AfterIsUnknown { job: JobId(300) },
+        Refusal::Definition(DefinitionRefusal::IsPaused),
     ]
 }
 
@@ -189,6 +194,8 @@ fn faults() -> Vec<SpecFault> {
         SpecFault::JobKeyIsInvalid("k".into()),
         SpecFault::QueueLimitsAreInvalid,
         SpecFault::AfterIsInvalid,
+        SpecFault::NotifyIsInvalid,
+        SpecFault::ArrayNotifies,
     ];
     limits.map(|limit| SpecFault::TooMuch { limit, actual: 9 }).into_iter().chain(others).collect()
 }

@@ -12,6 +12,7 @@ use quorla_ledger::{
 use super::{
     Golden,
     commands::{job, question, queue_limits},
+    definitions::{origin, progress},
 };
 
 pub(super) fn check(golden: &mut Golden) {
@@ -54,6 +55,9 @@ pub(super) fn job_extras() -> JobExtras {
         key: Some(JobKey { name: "ann".into(), has_turn: true }),
         after: vec![After { job: job(), when: When::Failure }],
         unmet: Some(After { job: job(), when: When::End }),
+        origin: Some(Box::new(origin())),
+        run: Some(Box::new(progress())),
+        notify: Some("https://example.com".into()),
     }
 }
 

@@ -52,6 +52,9 @@ pub fn spec(job: client::JobRequest) -> JobSpec {
         restart: job.restart,
         key: job.key,
         after: job.after,
+        secrets: job.secrets,
+        notify: job.notify,
+        origin: None,
     }
 }
 
@@ -113,6 +116,8 @@ pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
         restart: spec.restart,
         key: spec.key,
         after: spec.after,
+        secrets: spec.secrets,
+        notify: spec.notify,
     }
 }
 

@@ -82,7 +82,8 @@ impl Dispatch {
         let kept = reading.array(array)?.ok_or_else(unknown)?;
         let job = self.array_as_job(reading, array)?.ok_or_else(unknown)?;
         let (id, progress) = (kept.record.id, &kept.progress);
-        let spec = reading.spec(id)?.filter(|_| !job.state.is_ended() && job.state != Shown::Delayed);
+        let spec =
+            reading.spec(id)?.filter(|_| !job.state.is_ended() && job.state != Shown::Delayed && job.phase.is_none());
         let standing = match &spec {
             Some(spec) => self
                 .consensus
@@ -173,6 +174,7 @@ fn why(job: &JobView) -> String {
             format!("attempt {attempt} failed; the next one waits for the backoff, and to be resumed")
         }
         Shown::BackingOff => format!("attempt {attempt} failed; the next one waits for the backoff"),
+        Shown::Succeeded if !job.run_steps.is_empty() => "all its steps have ended, and none failed".into(),
         Shown::Succeeded if job.question.is_some() => "it has an answer".into(),
         Shown::Succeeded => format!("attempt {attempt} ended with exit code 0 on {node}"),
         Shown::Cancelled if job.phase == Some(JobPhase::Skipped) => reason.unwrap_or("it was skipped").into(),
@@ -197,6 +199,7 @@ fn since(record: &JobRecord, job: &JobView) -> Option<u64> {
         | JobState::Waiting { since }
         | JobState::Asked { since }
         | JobState::Blocked { since }
+        | JobState::RunningSteps { since }
         | JobState::Stopping { since, .. } => Some(since.0),
         JobState::Closing { end } => end.ended_at().map(|at| at.0),
         JobState::Running(placed) => Some(placed.at.0),

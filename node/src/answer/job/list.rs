@@ -289,14 +289,18 @@ fn matches(reading: &Reading, prefix: &str) -> Result<PrefixMatch, ErrorBody> {
     })?;
     let mut found = Vec::new();
     for job in jobs {
-        if let Some(kept) = reading.array(job)? {
-            found.push(array::summary(&kept));
-        } else if let Some(record) = reading.job(job)? {
-            let names = reading.names_of(view::last_node(&record).into_iter())?;
-            found.push(view::summary(&record, &names));
-        }
+        found.extend(summary_of(reading, job)?);
     }
     Ok(PrefixMatch { jobs: found, more })
+}
+
+/// A job or an array as a row, if it is kept.
+pub(crate) fn summary_of(reading: &Reading, job: JobId) -> Result<Option<JobSummary>, ErrorBody> {
+    if let Some(kept) = reading.array(job)? {
+        return Ok(Some(array::summary(&kept)));
+    }
+    let Some(record) = reading.job(job)? else { return Ok(None) };
+    Ok(Some(view::summary(&record, &reading.names_of(view::last_node(&record).into_iter())?)))
 }
 
 /// The smallest random part whose text begins with this prefix: five bits a character, 80 in all.

@@ -95,6 +95,8 @@ pub(crate) fn check_job(job: &JobRequest) -> Result<(), ErrorBody> {
     job.check_words()?;
     job.check_restart()?;
     job.check_key()?;
+    job.check_secrets()?;
+    job.check_notify()?;
     job.check_counted()?;
     job.check_start()
 }

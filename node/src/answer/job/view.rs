@@ -41,6 +41,7 @@ pub(crate) fn last_node(record: &JobRecord) -> Option<NodeId> {
 pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) -> JobView {
     let last = record.attempts.last();
     let details = spec.as_ref().map(|spec| Payload::from(spec.stdin.clone())).filter(|_| record.question().is_some());
+    let origin = spec.as_ref().and_then(|spec| spec.origin.clone());
     let (command, labels, terms) = match spec {
         Some(mut spec) => (take(&mut spec.command), take(&mut spec.labels), Some(Box::new(convert::shown_terms(spec)))),
         None => Default::default(),
@@ -58,7 +59,7 @@ pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) 
         terms,
         retry_of: record.retry_of,
         submitted_ms: record.submitted_at.0,
-        started_ms: last.map(|attempt| attempt.placed.at.0),
+        started_ms: started_ms(record),
         ended_ms: record.state.ended_at().map(|at| at.0),
         node: last.map(|attempt| node_name(&attempt.placed, names)),
         attempts_total: record.attempts_made,
@@ -68,8 +69,10 @@ pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) 
         function: function::called(&record.demand),
         result: None,
         phase: phase(record),
-        step_of: record.step_of().map(|of| of.job),
+        step_of: record.parent(),
         steps: 0,
+        origin,
+        run_steps: Vec::new(),
         question: record
             .question()
             .map(|asked| Box::new(question(record, asked, details.filter(|details| !details.is_empty())))),
@@ -96,7 +99,7 @@ pub(crate) fn summary(record: &JobRecord, names: &NodeNames) -> JobSummary {
         queue: record.queue.clone(),
         priority: record.priority,
         submitted_ms: record.submitted_at.0,
-        started_ms: last.map(|attempt| attempt.placed.at.0),
+        started_ms: started_ms(record),
         attempt_ended_ms: last.and_then(|attempt| ended_at(&attempt.course)),
         ended_ms: record.state.ended_at().map(|at| at.0),
         node: last.map(|attempt| node_name(&attempt.placed, names)),
@@ -106,7 +109,15 @@ pub(crate) fn summary(record: &JobRecord, names: &NodeNames) -> JobSummary {
         paused: paused(record).is_some(),
         outcome: last.map(|attempt| outcome_of(&attempt.course, &record.state)),
         phase: phase(record),
-        step_of: record.step_of().map(|of| of.job),
+        step_of: record.parent(),
+    }
+}
+
+/// When its latest attempt was assigned, or since when it runs its steps.
+fn started_ms(record: &JobRecord) -> Option<u64> {
+    match record.state {
+        JobState::RunningSteps { since } => Some(since.0),
+        _ => record.attempts.last().map(|attempt| attempt.placed.at.0),
     }
 }
 
@@ -121,7 +132,7 @@ pub(crate) const fn state(state: &JobState) -> Shown {
         JobState::Queued { .. } | JobState::Waiting { .. } | JobState::Asked { .. } | JobState::Blocked { .. } => {
             Shown::Queued
         }
-        JobState::Running(_) => Shown::Running,
+        JobState::Running(_) | JobState::RunningSteps { .. } => Shown::Running,
         JobState::Stopping { .. } | JobState::Closing { .. } => Shown::Stopping,
         JobState::BackingOff { .. } => Shown::BackingOff,
         JobState::Succeeded { .. } => Shown::Succeeded,
@@ -262,7 +273,12 @@ pub(crate) fn reason(record: &JobRecord) -> Option<String> {
     let said = record.cancel_reason.clone();
     match &record.state {
         JobState::Cancelled { .. } => unmet(record).map(|after| skipped(*after)).or(said),
-        JobState::Blocked { .. } => record.extras.as_ref().map(|extras| blocked(&extras.after)),
+        JobState::Blocked { .. } => Some(
+            record
+                .extras
+                .as_ref()
+                .map_or_else(|| "its array waits for other jobs".into(), |extras| blocked(&extras.after)),
+        ),
         JobState::Stopping { cause, .. } => match cause {
             StopCause::Cancel => Some(said.unwrap_or_else(|| self::cause(*cause).into())),
             _ => Some(self::cause(*cause).into()),
@@ -282,12 +298,12 @@ fn unmet(record: &JobRecord) -> Option<&After> {
     record.extras.as_ref()?.unmet.as_ref()
 }
 
-fn skipped(After { job, when }: After) -> String {
+pub(crate) fn skipped(After { job, when }: After) -> String {
     let did_not = if when == When::Failure { "fail" } else { "succeed" };
     format!("it was skipped, because job {job} did not {did_not}")
 }
 
-fn blocked(after: &[After]) -> String {
+pub(crate) fn blocked(after: &[After]) -> String {
     let wait = |After { job, when }: &After| match when {
         When::Success => format!("until job {job} has succeeded"),
         When::Failure => format!("until job {job} has failed"),
@@ -340,6 +356,7 @@ pub(crate) fn failed(failure: &Failure) -> String {
     match failure {
         Failure::Tasks { failed: 1 } => "a task failed".into(),
         Failure::Tasks { failed } => format!("{failed} tasks failed"),
+        Failure::Step { name } => format!("its step {name} failed"),
         Failure::LostTooOften => "its attempts were lost with their nodes too often".into(),
         Failure::Attempt(Exit::Code(code)) => format!("the command ended with exit code {code}"),
         Failure::Attempt(Exit::Signal(signal)) => format!("the command was ended by signal {signal}"),

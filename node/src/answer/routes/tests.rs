@@ -27,6 +27,7 @@ use serde_json::{Value, json};
 use super::nouns;
 use crate::endpoint::{Brings, ClientPeer, Entrant, Refusal};
 use crate::front::{Behind, Caller, Front};
+use crate::hook::{HookOutcome, HookRequest};
 use crate::http::document::{Documentation, PATHS};
 use crate::http::{Gateway, Operators, Readiness, routes};
 use crate::metrics::Metrics;
@@ -58,6 +59,10 @@ impl Behind for Written {
 
     async fn answer(&self, _: &Caller, request: Request) -> Response {
         Response { applied_index: 1, outcome: answer(request) }
+    }
+
+    async fn deliver(&self, _: &HookRequest) -> Result<HookOutcome, ErrorBody> {
+        unreachable!("these tests send no webhooks")
     }
 }
 

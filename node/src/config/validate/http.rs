@@ -1,11 +1,12 @@
-//! The HTTP port: who can reach it, and with what it shows that it is this node.
+//! The HTTP port: who can reach it, and with what it shows that it is this node. Also the receivers of notifications.
 
 use std::path::PathBuf;
 
 use super::Reader;
+use crate::config::notify::is_host_entry;
 use crate::config::problem::ProblemCode;
 use crate::config::value;
-use crate::config::{HttpConfig, MetricsConfig};
+use crate::config::{HttpConfig, MetricsConfig, NotifyConfig};
 use crate::http::TlsFiles;
 
 impl Reader<'_> {
@@ -27,6 +28,18 @@ impl Reader<'_> {
             self.problem(ProblemCode::Conflict, "http.bind", message);
         }
         HttpConfig { bind, body_bytes_max: self.bytes("http.max_body", "4MiB", 1 << 10..=1 << 26), files }
+    }
+
+    pub(super) fn notify(&mut self) -> NotifyConfig {
+        let hosts = self.optional("notify.hosts", value::list).unwrap_or_default();
+        for host in hosts.iter().filter(|host| !is_host_entry(host)) {
+            self.invalid("notify.hosts", format!("{host:?} is not of the form host, host:port or *.domain"));
+        }
+        let secret = self.text("notify.secret", "notify");
+        if let Err(error) = quorla_client::check_short_name("a secret", &secret) {
+            self.invalid("notify.secret", error.message);
+        }
+        NotifyConfig { hosts, secret }
     }
 
     pub(super) fn metrics(&mut self) -> MetricsConfig {

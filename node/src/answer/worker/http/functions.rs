@@ -62,10 +62,25 @@ impl Input for Given {
 }
 
 /// What became of a call.
-enum Called {
+pub(crate) enum Called {
     Accepted(Accepted),
     Ended(Box<JobView>),
     Runs(Box<JobView>),
+}
+
+impl Called {
+    /// Waits for an accepted job, if the caller wants that.
+    pub(crate) async fn after(asked: &Asked, submitted: Submitted, wait_ms: Option<u64>) -> Self {
+        let Some(timeout_ms) = wait_ms else { return Self::Accepted(Accepted(submitted)) };
+        let wait =
+            Wait { job: submitted.job_id, timeout_ms: timeout_ms.min(WAIT_MS_MAX), read: ReadLevel::Linearizable };
+        match asked.ask(Request::Wait(wait)).await {
+            Ok(Reply::Waited(job)) if job.state.is_ended() => Self::Ended(job),
+            Ok(Reply::Waited(job)) => Self::Runs(job),
+            // After an error, the caller would try again, and the job would run twice.
+            _ => Self::Accepted(Accepted(submitted)),
+        }
+    }
 }
 
 impl Output for Called {
@@ -98,11 +113,5 @@ async fn call(
     job.queue = how.queue.unwrap_or(job.queue);
     job.priority = how.priority.unwrap_or(job.priority);
     let submitted = submit_one(&asked, key, job).await?;
-    let Some(timeout_ms) = how.wait_ms else { return Ok(Called::Accepted(Accepted(submitted))) };
-    let wait = Wait { job: submitted.job_id, timeout_ms: timeout_ms.min(WAIT_MS_MAX), read: ReadLevel::Linearizable };
-    // Who was refused now would call again, and have it run twice.
-    let Ok(Reply::Waited(job)) = asked.ask(Request::Wait(wait)).await else {
-        return Ok(Called::Accepted(Accepted(submitted)));
-    };
-    Ok(if job.state.is_ended() { Called::Ended(job) } else { Called::Runs(job) })
+    Ok(Called::after(&asked, submitted, how.wait_ms).await)
 }

@@ -1,0 +1,163 @@
+//! Replaces the values of secrets in a stream of output, however the stream is cut into writes.
+//!
+//! Only bytes that could be the beginning of a value are held back. An encoded value, such as base64, is not recognised.
+
+use std::sync::Arc;
+
+use aho_corasick::{AhoCorasick, AhoCorasickKind};
+use quorla_api::SecretValue;
+
+/// Stands for one value, or for several that overlap.
+const REPLACEMENT: &[u8] = b"***";
+/// Lines of a value are also masked alone if they have this many bytes. Shorter ones, such as `}`, are common in other output.
+const LINE_BYTES_MIN: usize = 16;
+
+/// The masking of one stream. A clone made before the first write serves another stream.
+#[derive(Clone)]
+pub(super) struct Mask {
+    /// The texts to hide, sorted.
+    patterns: Arc<[Vec<u8>]>,
+    searcher: AhoCorasick,
+    /// The end of the stream so far, which could be the beginning of a pattern.
+    held: Vec<u8>,
+    /// Bytes at the start of `held` that belong to a match which is replaced already.
+    replaced_bytes: usize,
+}
+
+impl Mask {
+    /// `None` if there is nothing to hide.
+    pub(super) fn new<'v>(values: impl Iterator<Item = &'v SecretValue>) -> Option<Self> {
+        let mut patterns: Vec<Vec<u8>> = Vec::new();
+        // Shells drop the blanks around a value, and many programs change or escape its line breaks.
+        for value in values.map(|value| value.expose().trim()).filter(|value| !value.is_empty()) {
+            let lines = value.lines().map(str::trim).filter(|line| line.len() >= LINE_BYTES_MIN);
+            patterns.extend(lines.chain([value]).map(Vec::from));
+        }
+        if patterns.is_empty() {
+            return None;
+        }
+        patterns.sort_unstable();
+        patterns.dedup();
+        // The default, a DFA, would take up to 1 KiB for each byte of a value.
+        let searcher = AhoCorasick::builder().kind(Some(AhoCorasickKind::ContiguousNFA)).build(&patterns);
+        let searcher = searcher.expect("the secrets of a job are far below the bounds of the automaton");
+        Some(Self { patterns: patterns.into(), searcher, held: Vec::new(), replaced_bytes: 0 })
+    }
+
+    /// Takes the next bytes of the stream, and returns what can be shown now.
+    pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<u8> {
+        self.held.extend_from_slice(bytes);
+        let mut starts = self.held.len().saturating_sub(self.searcher.max_pattern_len())..self.held.len();
+        let undecided = starts.find(|start| self.begins_longer_pattern(&self.held[*start..]));
+        self.release(undecided.unwrap_or(self.held.len()))
+    }
+
+    /// Ends the stream, and returns the rest.
+    pub(super) fn finish(mut self) -> Vec<u8> {
+        self.release(self.held.len())
+    }
+
+    fn begins_longer_pattern(&self, bytes: &[u8]) -> bool {
+        let next = self.patterns.partition_point(|pattern| pattern.as_slice() <= bytes);
+        self.patterns.get(next).is_some_and(|pattern| pattern.starts_with(bytes))
+    }
+
+    /// Masks and removes the held bytes before `end`. Every match that starts there is complete.
+    fn release(&mut self, end: usize) -> Vec<u8> {
+        let mut matches: Vec<(usize, usize)> = Vec::new();
+        // Matches come in the order of their ends, so each can overlap only the last ones.
+        for found in self.searcher.find_overlapping_iter(&self.held).filter(|found| found.start() < end) {
+            let mut start = found.start();
+            while let Some((earlier, _)) = matches.pop_if(|(_, until)| *until > start) {
+                start = start.min(earlier);
+            }
+            matches.push((start, found.end()));
+        }
+        let mut shown = Vec::with_capacity(end);
+        let mut done = self.replaced_bytes;
+        for (start, until) in matches {
+            if start >= done {
+                shown.extend_from_slice(&self.held[done..start]);
+                shown.extend_from_slice(REPLACEMENT);
+            }
+            done = done.max(until);
+        }
+        shown.extend_from_slice(&self.held[done.min(end)..end]);
+        self.replaced_bytes = done.saturating_sub(end);
+        self.held.drain(..end);
+        shown
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    const SEED: u64 = 0x5ec2e7;
+
+    fn mask(values: &[impl AsRef<str>]) -> Mask {
+        let values: Vec<SecretValue> = values.iter().map(|value| SecretValue::new(value.as_ref())).collect();
+        Mask::new(values.iter()).unwrap()
+    }
+
+    /// `expected` has what is shown after each write, and then at the end.
+    fn check(values: &[&str], writes: &[&str], expected: &[&str]) {
+        let mut mask = mask(values);
+        let mut shown: Vec<Vec<u8>> = writes.iter().map(|write| mask.push(write.as_bytes())).collect();
+        shown.push(mask.finish());
+        assert_eq!(shown.iter().map(|bytes| String::from_utf8_lossy(bytes)).collect::<Vec<_>>(), expected);
+    }
+
+    /// Masks a whole text by trying every value at every position.
+    fn masked_at_once(values: &[String], text: &str) -> String {
+        let mut shown = String::new();
+        let mut hidden_until = 0;
+        for at in 0..text.len() {
+            let longest = values.iter().filter(|value| text[at..].starts_with(*value)).map(String::len).max();
+            if at >= hidden_until {
+                shown.push_str(longest.map_or(&text[at..=at], |_| "***"));
+            }
+            hidden_until = hidden_until.max(at + longest.unwrap_or(0));
+        }
+        shown
+    }
+
+    #[test]
+    fn only_the_possible_beginning_of_a_value_is_held_back() {
+        check(&["hunter2"], &["is hun", "ter2", " ok"], &["is ", "***", " ok", ""]);
+        check(&["hunter2"], &["hun", "gry hunt"], &["", "hungry ", "hunt"]);
+        check(&["abc", "abcdef"], &["abc"], &["", "***"]);
+        check(&["abcd", "cdef"], &["abcd", "ef."], &["***", ".", ""]);
+    }
+
+    #[test]
+    fn a_value_is_masked_with_other_line_breaks_too() {
+        check(&["hunter2\n"], &["[hunter2]"], &["[***]", ""]);
+        let value = "{\n  0123456789abcdef\n}\n";
+        check(&[value], &[value, "{ 0123456789abcdef }"], &["***\n", "{ *** }", ""]);
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 1_000, rng_seed: RngSeed::Fixed(SEED), ..ProptestConfig::default() })]
+
+        #[test]
+        fn the_cuts_between_writes_do_not_matter(values in vec("[ab]{1,6}", 1..4), writes in vec("[ab]{0,6}c?", 0..12)) {
+            let mut mask = mask(&values);
+            let mut text = String::new();
+            let mut shown = Vec::new();
+            for write in &writes {
+                text.push_str(write);
+                shown.extend(mask.push(write.as_bytes()));
+                let beginnings = values.iter().flat_map(|value| (0..value.len()).map(|bytes| &value[..bytes]));
+                let needed = beginnings.filter(|beginning| text.ends_with(beginning)).map(str::len).max();
+                prop_assert_eq!(Some(mask.held.len()), needed, "seed {}", SEED);
+            }
+            shown.extend(mask.finish());
+            prop_assert_eq!(String::from_utf8(shown).unwrap(), masked_at_once(&values, &text), "seed {}", SEED);
+        }
+    }
+}

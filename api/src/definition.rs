@@ -1,0 +1,119 @@
+//! Definitions: named descriptions of jobs, which a schedule, a webhook, an event or a person starts.
+//!
+//! Each start creates a *run*. The run of one command or function is that job. A run with steps is a job without a program,
+//! which starts a job or an array for each step.
+
+mod check;
+mod condition;
+mod request;
+mod trigger;
+mod view;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use check::{DefinitionFault, check_short_name};
+pub use condition::{Condition, ResultTest};
+pub use request::{
+    ApplyDefinition, ChangeDefinition, DefinitionChange, DefinitionReply, DefinitionRequest, PublishEvent, RetryRun,
+    StartRun,
+};
+pub use trigger::{ClusterEvent, Hook, HookScheme, Missed, Schedule, Times, Trigger};
+pub use view::{
+    Cause, DefinitionApplied, DefinitionHistory, DefinitionNote, DefinitionPage, DefinitionSummary, DefinitionView,
+    DueTime, DueTimes, EventPublished, EventRun, Noted, Origin, RunStepState, RunStepView, RunSummary, SkipReason,
+};
+
+use crate::job::{JobRequest, When};
+
+/// A named description of a job, or of several steps.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Definition {
+    /// Its name, which is also the name of its runs: letters, digits and `. _ -`.
+    pub name: String,
+    /// What starts it. Default: it is only started by hand.
+    #[serde(default)]
+    pub on: Option<Trigger>,
+    /// The job of each run; `stdin` is the input of runs that have none. With steps, it has no command, and can only set
+    /// `queue`, `priority`, `key`, `labels`, `stdin`, `notify` and `timeouts.job_ms`, for the run as a whole.
+    #[serde(default = "without_program")]
+    pub job: JobRequest,
+    /// Its steps, at most 100. Default: none.
+    #[serde(default)]
+    pub steps: Vec<DefinitionStep>,
+}
+
+/// A step of a definition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DefinitionStep {
+    /// Its name: letters, digits and `. _ -`. Its job is named `DEFINITION/STEP`.
+    pub name: String,
+    /// What it runs. Without `stdin`, it gets the input of the run.
+    pub job: JobRequest,
+    /// Makes it an array. Default: it is one job.
+    #[serde(default)]
+    pub tasks: Option<StepTasks>,
+    /// Earlier steps that it waits for. Default: all earlier steps.
+    #[serde(default)]
+    pub after: Option<Vec<String>>,
+    /// `success`: it runs if no step that it waits for, directly or not, has failed. `failure`: if one has. `end`: in any case,
+    /// even if the run is cancelled. Default: `success`.
+    #[serde(default)]
+    pub when: When,
+    /// It runs only if this is true of the result of a step that it waits for. Default: no condition.
+    #[serde(default, rename = "if")]
+    pub condition: Option<Condition>,
+}
+
+/// The tasks of a step: one for each index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct StepTasks {
+    /// The first index.
+    pub first: u32,
+    /// The last index.
+    pub last: u32,
+    /// Tasks that may run at once. Default: no limit.
+    #[serde(default)]
+    pub running_max: Option<u32>,
+}
+
+impl Definition {
+    /// A definition of one job, which is started by hand.
+    #[must_use]
+    pub fn new(name: impl Into<String>, job: JobRequest) -> Self {
+        Self { name: name.into(), on: None, job, steps: Vec::new() }
+    }
+
+    /// A definition with steps, which is started by hand.
+    #[must_use]
+    pub fn with_steps(name: impl Into<String>, steps: Vec<DefinitionStep>) -> Self {
+        Self { name: name.into(), on: None, job: without_program(), steps }
+    }
+
+    /// Sets what starts it.
+    #[must_use]
+    pub fn on(mut self, trigger: Trigger) -> Self {
+        self.on = Some(trigger);
+        self
+    }
+
+    /// Its own job, and those of its steps.
+    pub fn jobs(&self) -> impl Iterator<Item = &JobRequest> {
+        std::iter::once(&self.job).chain(self.steps.iter().map(|step| &step.job))
+    }
+}
+
+impl DefinitionStep {
+    /// A step that runs after all earlier ones, if none of them has failed.
+    #[must_use]
+    pub fn new(name: impl Into<String>, job: JobRequest) -> Self {
+        Self { name: name.into(), job, tasks: None, after: None, when: When::Success, condition: None }
+    }
+}
+
+fn without_program() -> JobRequest {
+    JobRequest::new(Vec::<String>::new())
+}

@@ -1,0 +1,197 @@
+//! Operations on definitions and their runs.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Definition, DefinitionApplied, DefinitionHistory, DefinitionPage, DefinitionSummary, DefinitionView, DueTimes,
+    EventPublished,
+};
+use crate::ids::{JobId, RequestId};
+use crate::operation::{Access, Answered, Effect, Operation};
+use crate::payload::Payload;
+use crate::reply::Submitted;
+use crate::request::ReadLevel;
+
+/// A request about definitions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DefinitionRequest {
+    /// Creates a definition, or a new version of it.
+    Apply(Box<ApplyDefinition>),
+    /// Pauses, resumes, rolls back or removes a definition.
+    Change(ChangeDefinition),
+    /// Lists definitions by name.
+    List {
+        /// `next` of the page before.
+        after: Option<String>,
+        /// How fresh the answer must be.
+        read: ReadLevel,
+    },
+    /// Shows a definition.
+    Info {
+        /// Its name.
+        name: String,
+        /// The version; none: the current one.
+        version: Option<u32>,
+        /// How fresh the answer must be.
+        read: ReadLevel,
+    },
+    /// Lists the runs of a definition, and what else happened to it.
+    History {
+        /// Its name.
+        name: String,
+        /// `next` of the page before.
+        before: Option<JobId>,
+        /// How fresh the answer must be.
+        read: ReadLevel,
+    },
+    /// Lists the next due times of a definition with a schedule.
+    Next {
+        /// Its name.
+        name: String,
+        /// How many, at most `limits::DUE_TIMES_MAX`.
+        count: u32,
+        /// How fresh the answer must be.
+        read: ReadLevel,
+    },
+    /// Starts a definition.
+    Run(StartRun),
+    /// Retries an ended job from one of its steps, or with another input.
+    Retry(RetryRun),
+    /// Starts all definitions that read an event.
+    Publish(PublishEvent),
+}
+
+/// A reply to a [`DefinitionRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DefinitionReply {
+    /// To `Apply`.
+    Applied(Box<DefinitionApplied>),
+    /// To `Change`: the definition afterwards; none if it is removed.
+    Changed(Option<Box<DefinitionSummary>>),
+    /// To `List`.
+    List(DefinitionPage),
+    /// To `Info`.
+    Info(Box<DefinitionView>),
+    /// To `History`.
+    History(DefinitionHistory),
+    /// To `Next`.
+    Next(DueTimes),
+    /// To `Run` and `Retry`.
+    Started(Submitted),
+    /// To `Publish`.
+    Published(EventPublished),
+}
+
+/// A definition to store. If it equals the current version, nothing changes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ApplyDefinition {
+    /// Makes repetitions of this request one.
+    pub request_id: RequestId,
+    /// The definition.
+    pub definition: Definition,
+    /// Only checks it, and says what would change.
+    pub dry_run: bool,
+    /// As with a job.
+    pub idempotency_key: Option<String>,
+}
+
+/// A change of a stored definition. Runs that exist are not affected.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeDefinition {
+    /// Makes repetitions of this request one.
+    pub request_id: RequestId,
+    /// The definition.
+    pub name: String,
+    /// The change.
+    pub change: DefinitionChange,
+    /// As with a job.
+    pub idempotency_key: Option<String>,
+}
+
+/// See [`ChangeDefinition`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DefinitionChange {
+    /// Its schedule, webhook or event starts no more runs. People can still start it.
+    Pause {
+        /// Why.
+        reason: Option<String>,
+    },
+    /// Ends a pause. Due times that have passed are not made up.
+    Resume,
+    /// Stores an earlier version again, as the newest one.
+    Rollback {
+        /// That version; none: the one before the current one.
+        to: Option<u32>,
+    },
+    /// Removes it with all its versions.
+    Remove,
+}
+
+/// A run to start.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StartRun {
+    /// The id of the run, which is also the request's.
+    pub job_id: JobId,
+    /// The definition.
+    pub name: String,
+    /// The input of the run; none: that of the definition.
+    pub input: Option<Payload>,
+    /// As with a job.
+    pub idempotency_key: Option<String>,
+}
+
+/// An ended job or run to repeat as a new one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RetryRun {
+    /// The id of the new job, which is also the request's.
+    pub job_id: JobId,
+    /// The ended job.
+    pub of: JobId,
+    /// A step that runs again even if it has succeeded, as do all steps that wait for it.
+    pub from: Option<String>,
+    /// Another input for everything that runs again.
+    pub input: Option<Payload>,
+    /// As with a job.
+    pub idempotency_key: Option<String>,
+}
+
+/// An event to publish.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PublishEvent {
+    /// Makes repetitions of this request one.
+    pub request_id: RequestId,
+    /// Its name.
+    pub event: String,
+    /// The input of each run, at most `limits::EVENT_BYTES_MAX`.
+    pub input: Payload,
+    /// The job that publishes it. The event does not start the definition of that job. None: the job whose token is used, if any.
+    pub from: Option<JobId>,
+    /// As with a job.
+    pub idempotency_key: Option<String>,
+}
+
+impl DefinitionRequest {
+    /// What is true of this request.
+    #[must_use]
+    pub const fn operation(&self) -> Operation {
+        use Effect::{Changes, Repeatable};
+        let (name, attempt, effect) = match self {
+            Self::Apply(apply) if apply.dry_run => ("check_definition", "check a definition", Repeatable),
+            Self::Apply(_) => ("apply_definition", "apply a definition", Changes),
+            Self::Change(asked) => match asked.change {
+                DefinitionChange::Pause { .. } => ("change_definition", "pause a definition", Changes),
+                DefinitionChange::Resume => ("change_definition", "resume a definition", Changes),
+                DefinitionChange::Rollback { .. } => ("change_definition", "roll a definition back", Changes),
+                DefinitionChange::Remove => ("change_definition", "remove a definition", Changes),
+            },
+            Self::List { .. } => ("list_definitions", "list definitions", Repeatable),
+            Self::Info { .. } => ("definition_info", "look up a definition", Repeatable),
+            Self::History { .. } => ("definition_history", "read the history of a definition", Repeatable),
+            Self::Next { .. } => ("due_times", "list due times", Repeatable),
+            Self::Run(_) => ("start_run", "start a run", Changes),
+            Self::Retry(_) => ("retry_job", "retry a job", Changes),
+            Self::Publish(_) => ("publish_event", "publish an event", Changes),
+        };
+        Operation { name, attempt, effect, access: Access::Clients, answered: Answered::AtOnce }
+    }
+}

@@ -1,0 +1,255 @@
+//! Definitions and their runs, as users see them. Times are milliseconds since 1970.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Definition, Trigger};
+use crate::ids::JobId;
+use crate::view::{JobSummary, PauseView};
+
+/// The definition that created a job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Origin {
+    /// Its name.
+    pub definition: String,
+    /// Its version.
+    pub version: u32,
+    /// What started the run.
+    pub cause: Cause,
+    /// The run, if the job is one of its steps.
+    pub run: Option<JobId>,
+}
+
+/// What started a run. A retry keeps the cause of the run that it repeats.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// A person or a program.
+    Manual,
+    /// Its schedule.
+    Schedule {
+        /// The due time.
+        due_ms: u64,
+    },
+    /// Its webhook.
+    Hook {
+        /// The sender's id of the delivery.
+        delivery: Option<String>,
+        /// The sender's name for what has happened, such as `push`.
+        event: Option<String>,
+    },
+    /// An event with this name.
+    Event(String),
+}
+
+/// What applying a definition did, or would do.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DefinitionApplied {
+    /// Its name.
+    pub name: String,
+    /// Its version afterwards; 1 for a new definition.
+    pub version: u32,
+    /// Whether that version is new.
+    pub changed: bool,
+    /// The version that it replaces, if any.
+    pub previous: Option<Definition>,
+    /// When its schedule is due next.
+    pub next_due_ms: Option<u64>,
+    /// What will keep it from working, such as a missing secret.
+    pub warnings: Vec<String>,
+}
+
+/// A definition in a list.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DefinitionSummary {
+    /// Its name.
+    pub name: String,
+    /// Its current version.
+    pub version: u32,
+    /// What starts it.
+    pub on: Option<Trigger>,
+    /// Set while it is paused.
+    pub paused: Option<PauseView>,
+    /// When its schedule is due next.
+    pub next_due_ms: Option<u64>,
+    /// Its newest run, if that is still kept.
+    pub last_run: Option<JobSummary>,
+}
+
+/// A page of definitions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DefinitionPage {
+    /// At most 500.
+    pub definitions: Vec<DefinitionSummary>,
+    /// Where the next page begins, if there are more.
+    pub next: Option<String>,
+}
+
+/// One version of a definition in full.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DefinitionView {
+    /// The current state of the definition.
+    pub summary: DefinitionSummary,
+    /// The version that is shown.
+    pub version: u32,
+    /// When it was applied.
+    pub applied_ms: u64,
+    /// Who applied it: the name of a token, or the fingerprint of a key.
+    pub applied_by: String,
+    /// Its content.
+    pub definition: Definition,
+    /// What will keep it from working, such as a missing secret.
+    pub warnings: Vec<String>,
+}
+
+/// A page of the history of a definition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DefinitionHistory {
+    /// Its runs, the newest first; at most 500.
+    pub runs: Vec<RunSummary>,
+    /// The last 100 other things that happened to it, the newest first. Only the first page has them.
+    pub notes: Vec<DefinitionNote>,
+    /// Where the next page begins, if there are more runs.
+    pub next: Option<JobId>,
+}
+
+/// A run in the history of its definition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RunSummary {
+    /// Its job.
+    pub job: JobSummary,
+    /// The version of the definition.
+    pub version: u32,
+    /// What started it.
+    pub cause: Cause,
+    /// The run that it repeats.
+    pub retry_of: Option<JobId>,
+    /// The newest run that repeats it.
+    pub retried_by: Option<JobId>,
+}
+
+/// Something that happened to a definition, other than a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DefinitionNote {
+    /// When it happened last.
+    pub at_ms: u64,
+    /// Who did it: the name of a token, or the fingerprint of a key.
+    pub by: Option<String>,
+    /// How often it happened in a row.
+    pub count: u64,
+    /// What happened.
+    pub what: Noted,
+}
+
+/// What a note in the history of a definition says.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Noted {
+    /// It got a new version.
+    Applied {
+        /// That version.
+        version: u32,
+        /// The earlier version that it repeats.
+        rollback_to: Option<u32>,
+    },
+    /// It was paused.
+    Paused,
+    /// It was resumed.
+    Resumed,
+    /// No due time in this period has a run.
+    Skipped {
+        /// The first due time.
+        first_due_ms: u64,
+        /// The last due time.
+        last_due_ms: u64,
+        /// Why.
+        reason: SkipReason,
+    },
+    /// An event or a delivery of its webhook started no run.
+    Dropped(SkipReason),
+}
+
+/// Why a trigger started no run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SkipReason {
+    /// The due time passed during an outage.
+    Missed,
+    /// The run of an earlier due time had not started yet.
+    RunIsWaiting,
+    /// The cluster had reached one of its limits on jobs or queues.
+    ClusterIsFull,
+    /// The definition was paused.
+    Paused,
+    /// The body of the delivery was above the limit.
+    BodyIsTooLarge,
+}
+
+/// The next due times of a schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DueTimes {
+    /// The time zone of the schedule.
+    pub timezone: String,
+    /// The earliest first. For a paused definition: as if it were resumed now.
+    pub times: Vec<DueTime>,
+}
+
+/// A due time of a schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DueTime {
+    /// The time.
+    pub due_ms: u64,
+    /// The same in the schedule's time zone, as in RFC 3339.
+    pub local: String,
+    /// What is unusual about it, if the clocks change then.
+    pub remark: Option<String>,
+}
+
+/// What an event has started.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EventPublished {
+    /// One run for each definition that reads the event.
+    pub runs: Vec<EventRun>,
+    /// Definitions that read the event, and got no run because they are paused.
+    pub paused: Vec<String>,
+}
+
+/// A run that an event has started.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EventRun {
+    /// The definition.
+    pub definition: String,
+    /// The run.
+    pub job_id: JobId,
+}
+
+/// A step of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RunStepView {
+    /// Its name.
+    pub name: String,
+    /// How far it is.
+    pub state: RunStepState,
+    /// Why it is pending or skipped, or that its result is from an earlier run.
+    pub reason: Option<String>,
+    /// Its job or array, if it has one that is still kept.
+    pub job: Option<JobSummary>,
+}
+
+/// How far a step of a run is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RunStepState {
+    /// It has no job yet.
+    Pending,
+    /// Its job has not ended.
+    Started,
+    /// Its job has succeeded.
+    Succeeded,
+    /// Its job has failed, or exceeded its deadline.
+    Failed,
+    /// Its job was cancelled.
+    Cancelled,
+    /// It did not run.
+    Skipped,
+}

@@ -1,0 +1,163 @@
+//! Operations on secrets. A value travels only from a client to the cluster: no reply has a place for one.
+
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::RequestId;
+use crate::limits::SECRET_BYTES_MAX;
+use crate::operation::{Access, Answered, Effect, Operation};
+use crate::refusal::{ErrorBody, ErrorCode};
+use crate::request::ReadLevel;
+
+/// A request about secrets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SecretRequest {
+    /// Lists all secrets, by name.
+    List(ReadLevel),
+    /// Creates a secret, or replaces its value.
+    Set(SetSecret),
+    /// Removes a secret.
+    Remove(RemoveSecret),
+}
+
+/// A reply to a [`SecretRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SecretReply {
+    /// To `List`.
+    List(SecretList),
+    /// To `Set` and `Remove`.
+    Changed(SecretChanged),
+}
+
+/// See [`SecretRequest::Set`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetSecret {
+    /// Makes repetitions of this request one.
+    pub request_id: RequestId,
+    /// The name that jobs and webhooks use.
+    pub name: String,
+    /// The new value.
+    pub value: SecretValue,
+    /// As with a job.
+    pub idempotency_key: Option<String>,
+}
+
+/// See [`SecretRequest::Remove`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RemoveSecret {
+    /// Makes repetitions of this request one.
+    pub request_id: RequestId,
+    /// The name of the secret.
+    pub name: String,
+    /// As with a job.
+    pub idempotency_key: Option<String>,
+}
+
+/// The value of a secret. `Debug` does not show it, so it can't end up in a log by accident.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct SecretValue(String);
+
+/// All secrets of a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SecretList {
+    /// Sorted by name.
+    pub secrets: Vec<SecretView>,
+}
+
+/// A secret, without its value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SecretView {
+    /// Its name.
+    pub name: String,
+    /// How often it was set.
+    pub version: u64,
+    /// When it was last set, in milliseconds since 1970.
+    pub changed_ms: u64,
+    /// Who set it: the name of a token, or the fingerprint of a key.
+    pub by: String,
+    /// True if the cluster was restored without the key of this secret. It must be set again.
+    pub lost: bool,
+}
+
+/// A secret that was set or removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SecretChanged {
+    /// Its name.
+    pub name: String,
+    /// The version that was set or removed.
+    pub version: u64,
+}
+
+impl SecretRequest {
+    /// What is true of this request.
+    #[must_use]
+    pub const fn operation(&self) -> Operation {
+        let (name, attempt, effect, access) = match self {
+            Self::List(_) => ("list_secrets", "list the secrets", Effect::Repeatable, Access::Clients),
+            Self::Set(_) => ("set_secret", "set a secret", Effect::Changes, Access::Admins),
+            Self::Remove(_) => ("remove_secret", "remove a secret", Effect::Changes, Access::Admins),
+        };
+        Operation { name, attempt, effect, access, answered: Answered::AtOnce }
+    }
+}
+
+impl SecretValue {
+    /// Wraps a value.
+    pub fn new(value: impl Into<String>) -> Self {
+        Self(value.into())
+    }
+
+    /// The value in plain text.
+    #[must_use]
+    pub fn expose(&self) -> &str {
+        &self.0
+    }
+
+    /// Checks that a program can receive it in an environment variable.
+    ///
+    /// # Errors
+    /// `invalid_request` or `limit_exceeded`. The message does not contain the value.
+    pub fn check(&self) -> Result<(), ErrorBody> {
+        let refuse = |code, why: &str, hint| Err(ErrorBody::new(code, format!("set a secret: {why}")).hint(hint));
+        if self.0.len() > SECRET_BYTES_MAX {
+            let why = format!("the value has more than {SECRET_BYTES_MAX} bytes");
+            return refuse(ErrorCode::LimitExceeded, &why, "Encrypt large data, and store only its key as a secret.");
+        }
+        if self.0.trim().is_empty() {
+            return refuse(
+                ErrorCode::InvalidRequest,
+                "the value is empty",
+                "Check the file or variable it comes from.",
+            );
+        }
+        if self.0.contains('\0') {
+            return refuse(ErrorCode::InvalidRequest, "the value has a NUL byte", "Encode binary data with base64.");
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Debug for SecretValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SecretValue(..)")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_is_text_that_fits_a_variable_and_is_never_shown() {
+        let refusal = |value: &str| SecretValue::new(value).check().err().map(|error| error.code);
+        assert_eq!(refusal(&"x".repeat(SECRET_BYTES_MAX)), None);
+        assert_eq!(refusal(&"x".repeat(SECRET_BYTES_MAX + 1)), Some(ErrorCode::LimitExceeded));
+        for value in ["", " \n", "a\0b"] {
+            assert_eq!(refusal(value), Some(ErrorCode::InvalidRequest), "{value:?}");
+        }
+        assert!(!format!("{:?}", SecretValue::new("hunter2")).contains("hunter2"));
+    }
+}

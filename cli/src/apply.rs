@@ -1,0 +1,229 @@
+//! `quorla apply`: creates or updates definitions from files. All files are checked before the first one is sent.
+//!
+//! ```text
+//! files -> syntax -> tree -> read (trigger, settings, keys) -> Definition -> write -> changes
+//! ```
+
+mod changes;
+mod files;
+mod keys;
+mod mistake;
+mod read;
+mod settings;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod trigger;
+mod write;
+
+use std::cell::Cell;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use futures::{StreamExt as _, stream};
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use quorla_client::limits::{APPLY_IN_FLIGHT_MAX, IDEMPOTENCY_KEY_BYTES_MAX, SHORT_NAME_BYTES_MAX};
+use quorla_client::{Client, Definition, DefinitionApplied, Error, Trigger};
+use serde_json::{Value, json};
+
+pub(crate) use write::as_toml;
+
+use crate::exit::Exit;
+use crate::fault::Fault;
+use crate::job::is_place;
+use crate::output::{Document, Output, Table, date};
+use crate::session::Session;
+use changes::Change;
+use files::File;
+
+pub(crate) const EXAMPLES: &str = r#"Examples:
+  quorla apply nightly.toml
+  quorla apply definitions/ --dry-run
+  cat build.yaml | quorla apply -
+
+A definition in TOML; YAML and JSON have the same keys:
+  name = "nightly"
+  on = { schedule = "30 2 * * *", timezone = "Europe/Berlin" }
+  steps = [
+    { name = "fetch", command = ["/srv/fetch.sh"], attempts = 3, timeout = "10m" },
+    { name = "transform", command = ["/srv/transform.sh", "{}"], tasks = "0-19" },
+    { name = "clean-up", command = ["/srv/clean-up.sh"], when = "end" },
+  ]
+
+Instead of steps, a file can have one command or function. `on` can also be { every = "5m" },
+{ at = "2030-01-31T08:00" }, { hook = "github", secret = "NAME" } or { event = "NAME" }. The keys of a job are the
+flags of `quorla job submit`, with _ for -. docs/DEFINITION_FILES.md lists all keys.
+
+If any file has a mistake, nothing is applied. An unchanged definition keeps its version."#;
+
+/// Mistakes, failures or warnings that are printed. The others are counted.
+const LINES_PRINTED_MAX: usize = 20;
+
+#[derive(Debug, Args)]
+pub(crate) struct Apply {
+    /// TOML, YAML or JSON files with one definition each, or directories with such files; `-` reads standard input
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Show what would change, key by key, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Idempotency key: a command that is repeated with the same key takes effect once
+    #[arg(long, value_name = "KEY", value_parser = key_prefix)]
+    idempotency_key: Option<String>,
+}
+
+/// A file, and the cluster's answer to it.
+struct Applied<'a> {
+    file: &'a File,
+    answer: DefinitionApplied,
+}
+
+pub(crate) async fn run(apply: Apply, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let files = files::read_all(&apply.files, output)?;
+    let connected = session.connect().await?;
+    let answers = send(&connected.client, &files, &apply, output).await;
+    let unsent = files.len() - answers.len();
+    let mut applied = Vec::new();
+    let mut failed = Vec::new();
+    for (file, answer) in files.iter().zip(answers) {
+        match answer {
+            Ok(answer) => applied.push(Applied { file, answer }),
+            Err(error) => failed.push(((files.len() > 1).then(|| file.name.clone()), Fault::from(error))),
+        }
+    }
+    print(&applied, apply.dry_run, output)?;
+    if apply.dry_run {
+        output.say(format!("nothing was changed in the cluster of the profile {}", connected.profile));
+    }
+    let Some(mut fault) = Fault::of_many("apply definitions", files.len(), failed) else { return Ok(Exit::OK) };
+    fault.details = abridged(fault.details);
+    fault.details.extend((unsent > 0).then(|| format!("not sent: {unsent}; it is safe to repeat the command")));
+    Err(fault)
+}
+
+/// The answers, in the order of the files. Stops early if the cluster does not answer, because each of the remaining files
+/// would wait for the timeout again.
+async fn send(
+    client: &Client,
+    files: &[File],
+    apply: &Apply,
+    output: &Output,
+) -> Vec<Result<DefinitionApplied, Error>> {
+    let bar = progress(files.len(), if apply.dry_run { "compared" } else { "applied" }, output);
+    let is_answering = Cell::new(true);
+    let send_one = async |File { definition, .. }: &File| {
+        let key = apply.idempotency_key.as_ref().map(|key| format!("{key}/{}", definition.name));
+        let answer = match apply.dry_run {
+            true => client.check_definition(definition.clone()).await,
+            false => client.apply_definition(definition.clone(), key).await,
+        };
+        if !matches!(answer, Ok(_) | Err(Error::Refused(_))) {
+            is_answering.set(false);
+        }
+        bar.inc(1);
+        answer
+    };
+    let requests = files.iter().take_while(|_| is_answering.get()).map(send_one);
+    stream::iter(requests).buffered(APPLY_IN_FLIGHT_MAX).collect().await
+}
+
+fn print(applied: &[Applied<'_>], dry_run: bool, output: &Output) -> Result<(), Fault> {
+    if dry_run && !output.is_structured() {
+        applied.iter().try_for_each(|one| output.line(one.plan()))?;
+    } else if !applied.is_empty() {
+        let mut table = Table::new(["NAME", "VERSION", "RESULT", "NEXT RUN"]);
+        for one in applied {
+            table.row([one.answer.name.clone(), one.answer.version.to_string(), one.result().into(), one.next_run()]);
+        }
+        let json = applied.iter().filter(|_| output.is_structured()).map(|one| one.json(dry_run)).collect();
+        output.document(&Document { json, table, ids: applied.iter().map(|one| one.answer.name.clone()).collect() })?;
+    }
+    let warnings = applied.iter().flat_map(|one| one.warnings().map(|text| format!("{}: {text}", one.file.name)));
+    for warning in abridged(warnings.collect()) {
+        output.say(format!("warning: {warning}"));
+    }
+    Ok(())
+}
+
+impl Applied<'_> {
+    const fn result(&self) -> &'static str {
+        match self.answer {
+            DefinitionApplied { changed: false, .. } => "unchanged",
+            DefinitionApplied { version: 1, .. } => "created",
+            DefinitionApplied { .. } => "updated",
+        }
+    }
+
+    fn next_run(&self) -> String {
+        match &self.file.definition.on {
+            None => "by hand".to_owned(),
+            Some(Trigger::Schedule(_)) => self.answer.next_due_ms.map_or_else(|| "none".to_owned(), date),
+            Some(Trigger::Hook(_)) => format!("on POST /hooks/{}", self.answer.name),
+            Some(Trigger::Event(name)) => format!("on event {name}"),
+        }
+    }
+
+    fn changes(&self) -> Vec<Change> {
+        match self.answer.changed {
+            true => changes::between(self.answer.previous.as_ref(), &self.file.definition),
+            false => Vec::new(),
+        }
+    }
+
+    fn warnings(&self) -> impl Iterator<Item = String> {
+        self.answer.warnings.iter().cloned().chain(relative_program(&self.file.definition))
+    }
+
+    /// What a dry run prints.
+    fn plan(&self) -> String {
+        let DefinitionApplied { name, version, changed, .. } = &self.answer;
+        let would = if *changed { "would be " } else { "" };
+        let heading = format!("{name}: {would}{}, version {version}, next run: {}", self.result(), self.next_run());
+        std::iter::once(heading).chain(self.changes().iter().map(|change| format!("\n  {change}"))).collect()
+    }
+
+    fn json(&self, dry_run: bool) -> Value {
+        json!({
+            "file": self.file.name,
+            "name": self.answer.name,
+            "version": self.answer.version,
+            "changed": self.answer.changed,
+            "changes": self.changes().iter().map(Change::json).collect::<Value>(),
+            "next_due_ms": self.answer.next_due_ms,
+            "warnings": self.warnings().collect::<Value>(),
+            "dry_run": dry_run,
+        })
+    }
+}
+
+/// A warning about a program such as `./build.sh`. `job submit` would run it in the current directory, but a file must mean
+/// the same wherever it is applied from.
+fn relative_program(definition: &Definition) -> Option<String> {
+    let jobs = definition.jobs().filter(|job| job.working_directory.is_none());
+    let program = jobs.filter_map(|job| job.command.first()).find(|program| is_place(Path::new(program)))?;
+    Some(format!("{program} won't be found, because jobs start in an empty directory; set `working_directory`"))
+}
+
+/// Reads an idempotency key that leaves room for a slash and the name of a definition.
+fn key_prefix(text: &str) -> Result<String, String> {
+    let bytes_max = IDEMPOTENCY_KEY_BYTES_MAX - 1 - SHORT_NAME_BYTES_MAX;
+    if (1..=bytes_max).contains(&text.len()) { Ok(text.to_owned()) } else { Err(format!("use 1 to {bytes_max} bytes")) }
+}
+
+/// A progress bar that disappears when it is dropped. It is hidden for a few files, and without a terminal.
+fn progress(total: usize, what: &'static str, output: &Output) -> ProgressBar {
+    if total <= APPLY_IN_FLIGHT_MAX || !output.draws_progress() {
+        return ProgressBar::hidden();
+    }
+    let style = ProgressStyle::with_template("{bar:32} {pos}/{len} {msg}  {elapsed}").expect("the template is valid");
+    let bar = ProgressBar::new(u64::try_from(total).unwrap_or(u64::MAX));
+    bar.with_style(style).with_message(what).with_finish(ProgressFinish::AndClear)
+}
+
+fn abridged(mut lines: Vec<String>) -> Vec<String> {
+    let more = lines.len().saturating_sub(LINES_PRINTED_MAX);
+    lines.truncate(LINES_PRINTED_MAX);
+    lines.extend((more > 0).then(|| format!("and {more} more")));
+    lines
+}

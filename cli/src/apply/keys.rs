@@ -1,0 +1,168 @@
+//! The keys that describe a job. Each field of a job's JSON is a key, so a new field needs no code here. The flags of
+//! `job submit` are keys too: [`FLAGS`] says which field each one sets, and the flag's own parser reads the value.
+
+use std::sync::LazyLock;
+
+use clap::ValueEnum;
+use quorla_client::{Constraint, JobRequest, KillSignal, Restart, amount};
+use serde::Serialize;
+use serde_json::{Map, Value};
+
+use super::mistake::Mistake;
+use super::tree::{Entry, Kind};
+use crate::function::function;
+use crate::job::{RestartName, SignalName, bytes, cpu_milli, memory_bytes, span_ms};
+use crate::output::json;
+
+/// A key that is not written as in JSON.
+pub(super) struct Flag {
+    pub(super) key: &'static str,
+    /// The field that it sets. A dot separates a group from its member.
+    pub(super) field: &'static str,
+    pub(super) form: Form,
+}
+
+/// How the value of a key is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Form {
+    Json,
+    Duration,
+    Size,
+    Memory,
+    Cpus,
+    ExitCodes,
+    Words,
+    Function,
+    Constraints,
+    Input,
+    Signal,
+    Restart,
+}
+
+/// The field that `backoff` and `backoff_max` set together, and the names that they have until both are known.
+pub(super) const BACKOFF: &str = "retry.backoff";
+pub(super) const BACKOFF_PARTS: [&str; 2] = ["backoff", "backoff_max"];
+
+/// A test compares these with the flags. Printed files have them in this order, and use the first key of each field.
+pub(super) const FLAGS: &[Flag] = &[
+    flag("command", "command", Form::Words),
+    flag("function", "function", Form::Function),
+    flag("input", "stdin", Form::Input),
+    flag("attempts", "retry.attempts_max", Form::Json),
+    flag("backoff", BACKOFF_PARTS[0], Form::Duration),
+    flag("backoff_max", BACKOFF_PARTS[1], Form::Duration),
+    flag("retry_on", "retry.retryable_exit_codes", Form::ExitCodes),
+    flag("restart", "restart", Form::Restart),
+    flag("timeout", "timeouts.attempt_ms", Form::Duration),
+    flag("attempt_timeout", "timeouts.attempt_ms", Form::Duration),
+    flag("queue_timeout", "timeouts.queue_ms", Form::Duration),
+    flag("job_timeout", "timeouts.job_ms", Form::Duration),
+    flag("cpu", "resources.cpu_milli", Form::Cpus),
+    flag("memory", "resources.memory_bytes", Form::Memory),
+    flag("slots", "resources.slots", Form::Json),
+    flag("constraints", "constraints", Form::Constraints),
+    flag("constraint", "constraints", Form::Constraints),
+    flag("cpu_limit", "limits.cpu_milli", Form::Cpus),
+    flag("memory_limit", "limits.memory_bytes", Form::Memory),
+    flag("process_limit", "limits.processes", Form::Json),
+    flag("open_file_limit", "limits.open_files", Form::Json),
+    flag("file_size_limit", "limits.file_bytes", Form::Size),
+    flag("core_size_limit", "limits.core_bytes", Form::Size),
+    flag("output_tail", "output_tail_bytes", Form::Size),
+    flag("kill_signal", "kill_signal", Form::Signal),
+    flag("kill_grace", "kill_grace_ms", Form::Duration),
+    flag("resource", "counted_resources", Form::Json),
+    flag("label", "labels", Form::Json),
+    flag("secret", "secrets", Form::Json),
+];
+
+/// The fields of a job, with their defaults.
+static FIELDS: LazyLock<Map<String, Value>> = LazyLock::new(|| fields(&JobRequest::new(Vec::<String>::new())));
+
+const fn flag(key: &'static str, field: &'static str, form: Form) -> Flag {
+    Flag { key, field, form }
+}
+
+/// All keys of a job.
+pub(super) fn all() -> impl Iterator<Item = &'static str> {
+    FLAGS.iter().map(|flag| flag.key).chain(FIELDS.keys().map(String::as_str))
+}
+
+/// The members of a group of fields, such as `retry`. It is empty if users choose their names, as in `env`. `None` for other
+/// fields.
+pub(super) fn members(field: &str) -> Option<Vec<&'static str>> {
+    FIELDS.get(field)?.as_object().map(|group| group.keys().map(String::as_str).collect())
+}
+
+pub(super) fn fields(job: &JobRequest) -> Map<String, Value> {
+    serde_json::from_value(json(job)).expect("a job is an object in JSON")
+}
+
+impl Form {
+    /// The value in the JSON of a job.
+    pub(super) fn read(self, entry: &Entry<'_>) -> Result<Value, Mistake> {
+        let constraint = |item: &Entry<'_>| match item.is_table() {
+            true => item.read::<Constraint>(),
+            false => item.parse(|text| text.parse::<Constraint>().map_err(|error| error.to_string())),
+        };
+        match (self, &entry.node.kind) {
+            (Self::Json, _) | (Self::Function, Kind::Null) => Ok(entry.node.json()),
+            (Self::Duration, _) => entry.parse(span_ms).map(Value::from),
+            (Self::Size, _) => entry.parse(bytes).map(Value::from),
+            (Self::Memory, _) => entry.parse(memory_bytes).map(Value::from),
+            (Self::Cpus, _) => entry.parse(cpu_milli).map(Value::from),
+            (Self::ExitCodes, _) => entry.items().iter().map(Entry::read::<u8>).collect(),
+            (Self::Words, Kind::List(_)) => entry.items().iter().map(Entry::text).collect(),
+            (Self::Words, _) => Err(entry.expected(r#"a list of words, such as ["sh", "-c", "make all"]"#)),
+            (Self::Function, Kind::Table(_)) => Ok(entry.node.json_of_texts()),
+            (Self::Function, _) => entry.parse(function).map(|function| json(&function)),
+            (Self::Constraints, _) => entry.items().iter().map(|item| constraint(item).map(|one| json(&one))).collect(),
+            (Self::Input, Kind::Text(text)) => Ok(text.as_str().into()),
+            (Self::Input, _) => Ok(entry.node.json_text().into()),
+            (Self::Signal, _) => choice::<SignalName, KillSignal>(entry),
+            (Self::Restart, _) => choice::<RestartName, Restart>(entry),
+        }
+    }
+
+    /// The opposite of [`Self::read`]. `None` if this form can't express the value.
+    pub(super) fn write(self, value: &Value) -> Option<Value> {
+        let constraint = |item: &Value| {
+            let read: Constraint = serde_json::from_value(item.clone()).ok()?;
+            Some(read.to_string()).filter(|text| text.parse() == Ok(read))
+        };
+        Some(match self {
+            Self::Json | Self::ExitCodes | Self::Words | Self::Signal | Self::Restart => value.clone(),
+            Self::Input => value.as_str()?.into(),
+            Self::Duration => exact_span(value.as_u64()?).into(),
+            Self::Size | Self::Memory => {
+                let short = amount::size(value.as_u64()?).replace(' ', "");
+                if bytes(&short).ok() == value.as_u64() { short.into() } else { format!("{value}B").into() }
+            }
+            Self::Cpus => match value.as_u64()? {
+                milli if milli.is_multiple_of(1_000) => (milli / 1_000).into(),
+                milli => format!("{milli}m").into(),
+            },
+            Self::Function => crate::function::named(&serde_json::from_value(value.clone()).ok()?).into(),
+            Self::Constraints => value
+                .as_array()?
+                .iter()
+                .map(|item| constraint(item).map_or_else(|| item.clone(), Value::from))
+                .collect(),
+        })
+    }
+}
+
+/// A duration in the largest unit that needs no rounding.
+pub(super) fn exact_span(ms: u64) -> String {
+    let in_unit = |unit: &str| {
+        let unit_ms = amount::span_ms(&format!("1{unit}"))?;
+        (ms > 0 && ms.is_multiple_of(unit_ms)).then(|| format!("{}{unit}", ms / unit_ms))
+    };
+    ["d", "h", "m", "s"].into_iter().find_map(in_unit).unwrap_or_else(|| format!("{ms}ms"))
+}
+
+/// Reads a value that has one name as a flag, and another one in JSON.
+fn choice<Name: ValueEnum, T: From<Name> + Serialize>(entry: &Entry<'_>) -> Result<Value, Mistake> {
+    let text = entry.text()?;
+    Ok(Name::from_str(&text, false).map_or_else(|_| text.into(), |name| json(&T::from(name))))
+}

@@ -1,0 +1,211 @@
+//! Turns a file into a checked definition, without a cluster. docs/DEFINITION_FILES.md describes the keys.
+
+use quorla_client::limits::GRAPH_JOBS_MAX;
+use quorla_client::{
+    Condition, Definition, DefinitionFault, DefinitionStep, ErrorCode, JobRequest, ResultTest, StepTasks, nearest,
+};
+
+use super::mistake::{Mistake, Place, shortened};
+use super::settings::{PROGRAM, Settings, has_program};
+use super::syntax::{self, Format};
+use super::tree::{Entry, Kind};
+use super::trigger;
+use crate::array::range;
+
+/// The keys that don't describe a job, at the top of a file and in a step.
+pub(super) const TOP_KEYS: [&str; 6] = ["name", "on", "steps", "tasks", "max_running", "job"];
+pub(super) const STEP_KEYS: [&str; 7] = ["name", "after", "when", "if", "tasks", "max_running", "job"];
+
+/// Fields at the top of a file that the steps don't inherit.
+const OF_RUN_ALONE: [&str; 4] = ["key", "notify", "stdin", "timeouts.job_ms"];
+/// Fields at the top of a file that the run has, and the steps inherit.
+const OF_RUN_AND_STEPS: [&str; 3] = ["queue", "priority", "labels"];
+
+/// The name of the only step of a file that has `tasks` at its top.
+const TASKS_STEP: &str = "tasks";
+
+/// A definition, and where its file names it.
+#[derive(Debug)]
+pub(super) struct Parsed {
+    pub(super) definition: Definition,
+    pub(super) name_place: Place,
+}
+
+/// The top of a file or one of its steps, and the fields of its job.
+struct Part<'a> {
+    table: Entry<'a>,
+    settings: Settings,
+}
+
+pub(super) fn definition(saved: &[u8], format: Option<Format>) -> Result<Parsed, Mistake> {
+    let root = syntax::parse(saved, format)?;
+    let top = Entry::root(&root);
+    check_placement(&top, &TOP_KEYS)?;
+    let shared = Settings::default().read(&top, &TOP_KEYS)?;
+    let name = top.require("name", "the name of the definition")?;
+    let on = top.find("on").map(|on| trigger::read(&on)).transpose()?;
+    let mut steps = top.find("steps").map_or_else(|| Ok(Vec::new()), |steps| step_parts(&steps))?;
+    let mut of_run = [&OF_RUN_ALONE[..], &OF_RUN_AND_STEPS].concat();
+    if steps.is_empty() && tasks(&top)?.is_some() {
+        steps.push(Part { table: top.clone(), settings: shared.only(&PROGRAM) });
+    } else if let Some(entry) = top.find("tasks").or_else(|| top.find("max_running")) {
+        return Err(entry.place.wrong("move this key into the step that has the tasks"));
+    } else {
+        // A program next to steps stays with the run, where the check of the definition refuses it.
+        of_run.extend(PROGRAM);
+    }
+    inherit(&mut steps, &shared.without(&OF_RUN_ALONE).without(&PROGRAM))?;
+    let run = Part::new(top, if steps.is_empty() { shared } else { shared.only(&of_run) })?;
+    let job = if steps.is_empty() { run.program("`command`, `function` or `steps`")? } else { run.settings.job()? };
+    let definition =
+        Definition { name: name.text()?, on, job, steps: steps.iter().map(Part::step).collect::<Result<_, _>>()? };
+    check_references(&steps, &definition)?;
+    definition.check().map_err(|fault| fault.step.map_or(&run, |position| &steps[position]).locate(&fault))?;
+    Ok(Parsed { definition, name_place: name.place })
+}
+
+impl<'a> Part<'a> {
+    /// Adds the keys under `job`, where the JSON of the API has them.
+    fn new(table: Entry<'a>, settings: Settings) -> Result<Self, Mistake> {
+        match table.find("job") {
+            Some(job) => Ok(Self { settings: settings.read(&job, &[])?, table }),
+            None => Ok(Self { table, settings }),
+        }
+    }
+
+    /// Its job, which must run something. `keys` names the keys that can say what.
+    fn program(&self, keys: &str) -> Result<JobRequest, Mistake> {
+        let missing = || match self.settings.place_of("command") {
+            Some(place) => place.wrong("the list is empty; name a program"),
+            None => self.table.place.wrong(format!("there is nothing to run; add {keys}")),
+        };
+        Some(self.settings.job()?).filter(has_program).ok_or_else(missing)
+    }
+
+    fn step(&self) -> Result<DefinitionStep, Mistake> {
+        let table = &self.table;
+        let is_top = table.place.key.is_empty();
+        Ok(DefinitionStep {
+            name: if is_top { TASKS_STEP.to_owned() } else { table.require("name", "the name of the step")?.text()? },
+            job: self.program("`command` or `function`")?,
+            tasks: tasks(table)?,
+            after: table.find("after").map(|after| after.items().iter().map(Entry::text).collect()).transpose()?,
+            when: table.find("when").map(|when| when.read()).transpose()?.unwrap_or_default(),
+            condition: table.find("if").map(|entry| condition(&entry)).transpose()?,
+        })
+    }
+
+    fn locate(&self, fault: &DefinitionFault) -> Mistake {
+        let place = fault.key.and_then(|key| match self.table.find(key) {
+            Some(on) if key == "on" => Some(on.find("secret").or_else(|| on.find("event")).unwrap_or(on).place),
+            Some(entry) => Some(entry.place),
+            None => self.settings.place_of(key),
+        });
+        place.as_ref().unwrap_or(&self.table.place).refused(&fault.error)
+    }
+}
+
+fn step_parts<'a>(steps: &Entry<'a>) -> Result<Vec<Part<'a>>, Mistake> {
+    let Kind::List(items) = &steps.node.kind else { return Err(steps.expected("a list of steps")) };
+    if items.len() > GRAPH_JOBS_MAX {
+        let reason = format!(
+            "there are {} steps, and the limit is {GRAPH_JOBS_MAX}; `tasks` can replace similar steps",
+            items.len()
+        );
+        return Err(steps.place.wrong(reason).code(ErrorCode::LimitExceeded));
+    }
+    let parts = steps.items().into_iter().map(|item| {
+        let name = item.node.find("name").and_then(|name| name.text());
+        let table = name.map(|name| steps.child(name, item.node)).unwrap_or(item);
+        check_placement(&table, &STEP_KEYS)?;
+        let settings = Settings::default().read(&table, &STEP_KEYS)?;
+        Part::new(table, settings)
+    });
+    parts.collect()
+}
+
+fn inherit(steps: &mut [Part<'_>], defaults: &Settings) -> Result<(), Mistake> {
+    if steps.is_empty() {
+        return Ok(());
+    }
+    // A default must be valid even if every step replaces it. `backoff_max` depends on the `backoff` of each step.
+    defaults.without(&["backoff_max"]).job()?;
+    // Without commands, a default that only commands can have is not dropped, but refused.
+    let has_commands = steps.iter().any(|step| !step.settings.is_function());
+    let for_functions = if has_commands { defaults.for_functions() } else { defaults.clone() };
+    for Part { settings, .. } in steps {
+        let defaults = if settings.is_function() { &for_functions } else { defaults };
+        *settings = std::mem::take(settings).or(defaults);
+    }
+    Ok(())
+}
+
+/// Refuses keys that exist, but not in this table. The nearest known key would be misleading advice for them.
+fn check_placement(table: &Entry<'_>, own: &[&str]) -> Result<(), Mistake> {
+    for entry in table.entries()?.iter().filter(|entry| !own.contains(&entry.name)) {
+        let advice = match entry.name {
+            key if trigger::KINDS.contains(&key) || trigger::OF_SCHEDULES.contains(&key) => "this key belongs in `on`",
+            key if STEP_KEYS.contains(&key) => "only a step can have this key",
+            key if TOP_KEYS.contains(&key) => "a step can't have this key; move it above the steps",
+            "cron" => "write the cron line as `schedule` in `on`",
+            "delay" => "a definition has no delay; use `at` in `on` to start it later",
+            _ => continue,
+        };
+        return Err(entry.place.wrong(advice).code(ErrorCode::UnknownField));
+    }
+    Ok(())
+}
+
+/// Finds misspelt names of steps. The check of the definition would refuse them too, but without a suggestion.
+fn check_references(parts: &[Part<'_>], definition: &Definition) -> Result<(), Mistake> {
+    let names: Vec<&str> = definition.steps.iter().map(|step| step.name.as_str()).collect();
+    for (position, Part { table, .. }) in parts.iter().enumerate() {
+        let after = table.find("after").into_iter().flat_map(|after| after.items());
+        let mut references = after.chain(table.find("if").and_then(|condition| condition.find("step")));
+        if let Some(unknown) = references.find(|entry| entry.node.text().is_some_and(|name| !names.contains(&name))) {
+            let name = shortened(&unknown.text()?);
+            let Some(meant) = nearest(&name, names[..position].iter().copied()) else { break };
+            return Err(unknown.place.wrong(format!("no step is named {name:?}; did you mean `{meant}`?")));
+        }
+    }
+    Ok(())
+}
+
+fn tasks(table: &Entry<'_>) -> Result<Option<StepTasks>, Mistake> {
+    let mut tasks = match table.find("tasks") {
+        None => None,
+        Some(entry) if entry.is_table() => Some(entry.read()?),
+        Some(entry) if entry.node.text().is_none() => return Err(entry.expected(r#"a range, such as "0-19""#)),
+        Some(entry) => Some(entry.parse(range).map(|(first, last)| StepTasks { first, last, running_max: None })?),
+    };
+    if let Some(limit) = table.find("max_running") {
+        let tasks = tasks.as_mut().ok_or_else(|| limit.place.wrong("it limits tasks, but `tasks` is missing"))?;
+        let running_max = Some(limit.read()?).filter(|max| *max > 0).ok_or_else(|| limit.expected("at least 1"))?;
+        if tasks.running_max.replace(running_max).is_some() {
+            return Err(limit.place.wrong("`tasks.running_max` sets this too; keep one"));
+        }
+    }
+    Ok(tasks)
+}
+
+fn condition(table: &Entry<'_>) -> Result<Condition, Mistake> {
+    const TESTS: [&str; 3] = ["equals", "not_equals", "contains"];
+    if !table.is_table() {
+        return Err(table.expected(&format!("a table with `step`, and one of {}", TESTS.join(", "))));
+    }
+    // The JSON of the API.
+    if table.find("test").is_some() {
+        return table.read();
+    }
+    table.check_keys(&[&["step", "field"][..], &TESTS].concat())?;
+    let test = table.one_of(&TESTS)?;
+    Ok(Condition {
+        step: table.require("step", "the step whose result is tested")?.text()?,
+        field: table.find("field").map(|field| field.text()).transpose()?,
+        test: match test.name {
+            "equals" => ResultTest::Equals(test.text()?),
+            "not_equals" => ResultTest::NotEquals(test.text()?),
+            _ => ResultTest::Contains(test.text()?),
+        },
+    })
+}

@@ -1,0 +1,205 @@
+//! The fields of a job that a file sets, each with its place. They are kept apart until the job is built, so that a step can
+//! replace single defaults, and so that a refusal of the job can be traced to its line.
+
+use std::collections::BTreeMap;
+
+use quorla_client::{Backoff, JobRequest};
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
+
+use super::keys::{self, BACKOFF, BACKOFF_PARTS, FLAGS, Form};
+use super::mistake::{Mistake, Place};
+use super::tree::Entry;
+use crate::job::{backoff, call};
+use crate::output;
+
+/// The fields that say what a job runs.
+pub(super) const PROGRAM: [&str; 2] = ["command", "function"];
+
+/// By the name of the field, such as `queue`, `retry.attempts_max` or `env.LANG`.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Settings(BTreeMap<String, Setting>);
+
+#[derive(Clone, Debug)]
+struct Setting {
+    value: Value,
+    form: Form,
+    place: Place,
+}
+
+impl Settings {
+    /// Adds the keys of a table, except for `others`, which are not about a job.
+    pub(super) fn read(mut self, table: &Entry<'_>, others: &[&str]) -> Result<Self, Mistake> {
+        let mut known = others.to_vec();
+        known.extend(keys::all().collect::<Vec<_>>());
+        table.check_keys(&known)?;
+        for entry in table.entries()?.iter().filter(|entry| !others.contains(&entry.name)) {
+            let flag = FLAGS.iter().find(|flag| flag.key == entry.name);
+            let field = flag.map_or(entry.name, |flag| flag.field);
+            let Some(members) = keys::members(field) else {
+                self.set(field, flag.map_or(Form::Json, |flag| flag.form), entry)?;
+                continue;
+            };
+            if !members.is_empty() {
+                entry.check_keys(&members)?;
+            }
+            for member in entry.entries()? {
+                self.set(&format!("{field}.{}", member.name), Form::Json, &member)?;
+            }
+        }
+        Ok(self)
+    }
+
+    /// Those whose field, or whose group of fields, is among these.
+    pub(super) fn only(&self, fields: &[&str]) -> Self {
+        self.filtered(|field, _| is_among(field, fields))
+    }
+
+    /// The opposite of [`Self::only`].
+    pub(super) fn without(&self, fields: &[&str]) -> Self {
+        self.filtered(|field, _| !is_among(field, fields))
+    }
+
+    /// Those that a function can have. For example, it has no `env`.
+    pub(super) fn for_functions(&self) -> Self {
+        let function = json!({"name": "any"});
+        self.filtered(|field, value| {
+            BACKOFF_PARTS.contains(&field)
+                || assemble([("function", &function), (field, value)]).is_ok_and(|job| job.check().is_ok())
+        })
+    }
+
+    /// Adds the defaults for all fields that are not set.
+    pub(super) fn or(mut self, defaults: &Self) -> Self {
+        let missing = defaults.filtered(|field, _| self.overlapping(field).is_none());
+        self.0.extend(missing.0);
+        self
+    }
+
+    pub(super) fn is_function(&self) -> bool {
+        self.0.get("function").is_some_and(|setting| !setting.value.is_null())
+    }
+
+    /// Where a field, or a member of this group, is set.
+    pub(super) fn place_of(&self, field: &str) -> Option<Place> {
+        self.0.iter().find(|(name, _)| is_among(name, &[field])).map(|(_, setting)| setting.place.clone())
+    }
+
+    /// Builds and checks the job. It need not have a command or a function.
+    pub(super) fn job(&self) -> Result<JobRequest, Mistake> {
+        self.check_input()?;
+        let whole = self.with_backoff()?;
+        let mut ordered: Vec<_> = whole.0.iter().collect();
+        ordered.sort_by_key(|(field, setting)| (!is_among(field, &PROGRAM), setting.place.line));
+        let first = |count: usize| {
+            let fields = ordered[..count].iter().map(|(field, setting)| (field.as_str(), &setting.value));
+            let job = assemble(fields).expect("each field was read on its own");
+            let checked = match has_program(&job) {
+                true => job.check(),
+                false => JobRequest { command: vec!["any".to_owned()], ..job.clone() }.check(),
+            };
+            checked.map(|()| job)
+        };
+        let mut job = first(ordered.len()).map_err(|error| {
+            // A refusal does not say which key it is about. It is the first key with which the job is refused.
+            let accepted = (1..ordered.len()).collect::<Vec<_>>().partition_point(|count| first(*count).is_ok());
+            ordered[accepted].1.place.refused(&first(accepted + 1).err().unwrap_or(error))
+        })?;
+        if !self.0.contains_key("output_tail_bytes") {
+            job.output_tail_bytes = defaults_of(&job).output_tail_bytes;
+        }
+        Ok(job)
+    }
+
+    fn set(&mut self, field: &str, form: Form, entry: &Entry<'_>) -> Result<(), Mistake> {
+        if let Some(Setting { place, .. }) = self.overlapping(field) {
+            return Err(entry.place.wrong(format!("`{}` in line {} sets this too; keep one", place.key, place.line)));
+        }
+        let mut value = form.read(entry)?;
+        if !BACKOFF_PARTS.contains(&field)
+            && let Err(error) = assemble([(field, &value)])
+        {
+            // A number can stand for text, as in `env = { THREADS = 4 }`.
+            value = entry.node.json_of_texts();
+            assemble([(field, &value)]).map_err(|_| entry.refused(&error))?;
+        }
+        self.0.insert(field.to_owned(), Setting { value, form, place: entry.place.clone() });
+        Ok(())
+    }
+
+    /// The setting of this field, or of another field that decides the same thing.
+    fn overlapping(&self, field: &str) -> Option<&Setting> {
+        if let Some(("env" | "secrets", variable)) = field.split_once('.') {
+            return ["env", "secrets"].iter().find_map(|group| self.0.get(&format!("{group}.{variable}")));
+        }
+        let related: &[&str] = match field {
+            BACKOFF => &BACKOFF_PARTS,
+            _ if BACKOFF_PARTS.contains(&field) => &[BACKOFF],
+            _ => &[],
+        };
+        self.0.get(field).or_else(|| related.iter().find_map(|other| self.0.get(*other)))
+    }
+
+    /// Joins `backoff` and `backoff_max` into one field.
+    fn with_backoff(&self) -> Result<Self, Mistake> {
+        let mut whole = self.without(&BACKOFF_PARTS);
+        let [first, longest] = BACKOFF_PARTS.map(|part| self.0.get(part));
+        let Some(Setting { place, .. }) = longest.or(first) else { return Ok(whole) };
+        let ms = |part: Option<&Setting>| part.and_then(|part| part.value.as_u64());
+        let (Backoff::Exponential { base_ms, .. } | Backoff::Fixed { delay_ms: base_ms }) = Backoff::default();
+        let base_ms = ms(first).unwrap_or(base_ms);
+        let joined = backoff(base_ms, ms(longest))
+            .map_err(|_| place.wrong(format!("it is less than `backoff`, which is {}", keys::exact_span(base_ms))))?;
+        whole.0.insert(
+            BACKOFF.to_owned(),
+            Setting { value: output::json(&joined), form: Form::Json, place: place.clone() },
+        );
+        Ok(whole)
+    }
+
+    /// Checks that the `input` of a function is JSON, as `quorla call` does.
+    fn check_input(&self) -> Result<(), Mistake> {
+        match self.0.get("stdin") {
+            Some(Setting { value: Value::String(text), form: Form::Input, place })
+                if self.is_function() && !is_json(text) =>
+            {
+                Err(place.wrong(r#"a function takes JSON: write a table, a list, or JSON in quotes, such as '"text"'"#))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn filtered(&self, keeps: impl Fn(&str, &Value) -> bool) -> Self {
+        let kept = self.0.iter().filter(|(field, setting)| keeps(field, &setting.value));
+        Self(kept.map(|(field, setting)| (field.clone(), setting.clone())).collect())
+    }
+}
+
+pub(super) const fn has_program(job: &JobRequest) -> bool {
+    !job.command.is_empty() || job.function.is_some()
+}
+
+pub(super) fn is_json(text: &str) -> bool {
+    serde_json::from_str::<IgnoredAny>(text).is_ok()
+}
+
+/// What the fields of this job are if no key sets them. As with flags, a function has more room for its result.
+pub(super) fn defaults_of(job: &JobRequest) -> JobRequest {
+    let mut defaults = JobRequest::new(Vec::<String>::new());
+    if let Some(function) = &job.function {
+        defaults.output_tail_bytes = call::of(function.clone(), Vec::new()).output_tail_bytes;
+    }
+    defaults
+}
+
+fn is_among(field: &str, fields: &[&str]) -> bool {
+    fields.contains(&field) || field.split_once('.').is_some_and(|(group, _)| fields.contains(&group))
+}
+
+fn assemble<'a>(fields: impl IntoIterator<Item = (&'a str, &'a Value)>) -> serde_json::Result<JobRequest> {
+    let mut job = json!({});
+    for (field, value) in fields {
+        *field.splitn(2, '.').fold(&mut job, |table, name| &mut table[name]) = value.clone();
+    }
+    serde_json::from_value(job)
+}

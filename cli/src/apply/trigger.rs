@@ -1,0 +1,59 @@
+//! Reads `on`: the schedule, webhook or event that starts a definition.
+
+use quorla_actors::calendar::Calendar;
+use quorla_client::{Hook, Schedule, Times, Trigger};
+
+use super::mistake::Mistake;
+use super::tree::Entry;
+use crate::job::span_ms;
+
+/// `on` has exactly one of these keys.
+pub(super) const KINDS: [&str; 5] = ["schedule", "every", "at", "hook", "event"];
+pub(super) const OF_SCHEDULES: [&str; 2] = ["timezone", "missed"];
+const OF_HOOKS: [&str; 1] = ["secret"];
+
+pub(super) fn read(on: &Entry<'_>) -> Result<Trigger, Mistake> {
+    if !on.is_table() {
+        return Err(on.expected(&format!("a table with one of {}", KINDS.join(", "))));
+    }
+    on.check_keys(&[&KINDS[..], &OF_SCHEDULES, &OF_HOOKS].concat())?;
+    let kind = on.one_of(&KINDS)?;
+    let allowed: &[&str] = match kind.name {
+        _ if kind.is_table() => &[],
+        "event" => &[],
+        "hook" => &OF_HOOKS,
+        _ => &OF_SCHEDULES,
+    };
+    if let Some(other) = on.entries()?.iter().find(|other| other.name != kind.name && !allowed.contains(&other.name)) {
+        return Err(other.place.wrong(format!("it has no meaning next to `{}`; remove it", kind.name)));
+    }
+    match kind.name {
+        // The JSON of the API.
+        "schedule" if kind.is_table() => checked(kind.read()?, &kind, kind.find("timezone")),
+        "hook" if kind.is_table() => kind.read().map(Trigger::Hook),
+        "hook" => {
+            let secret = on.require("secret", "the name of the secret that requests are signed with")?;
+            Ok(Trigger::Hook(Hook { scheme: kind.read()?, secret: secret.text()? }))
+        }
+        "event" => kind.text().map(Trigger::Event),
+        "every" => schedule(on, &kind, Times::EveryMs(kind.parse(span_ms)?)),
+        "at" => schedule(on, &kind, Times::At(kind.text()?)),
+        _ => schedule(on, &kind, Times::Cron(kind.text()?)),
+    }
+}
+
+fn schedule(on: &Entry<'_>, kind: &Entry<'_>, times: Times) -> Result<Trigger, Mistake> {
+    let zone = on.find("timezone");
+    let timezone = zone.as_ref().map(Entry::text).transpose()?;
+    let missed = on.find("missed").map(|missed| missed.read()).transpose()?.unwrap_or_default();
+    checked(Schedule { times, timezone, missed }, kind, zone)
+}
+
+fn checked(schedule: Schedule, times: &Entry<'_>, zone: Option<Entry<'_>>) -> Result<Trigger, Mistake> {
+    let Err(error) = Calendar::new(&schedule) else { return Ok(Trigger::Schedule(schedule)) };
+    // If the times are valid in UTC, the mistake is in the time zone.
+    Err(match Calendar::new(&Schedule { timezone: None, ..schedule }) {
+        Ok(_) => zone.as_ref().unwrap_or(times).place.wrong(error.to_string()),
+        Err(error) => times.place.wrong(error.to_string()),
+    })
+}

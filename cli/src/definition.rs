@@ -1,0 +1,134 @@
+//! `quorla definition`: shows, starts and changes stored definitions. `quorla apply` creates them.
+
+mod change;
+mod history;
+mod list;
+
+use clap::{Args, Subcommand};
+use quorla_client::{DefinitionView, Payload};
+
+pub(crate) use history::cause;
+pub(crate) use list::trigger;
+
+use crate::exit::Exit;
+use crate::fault::Fault;
+use crate::job::{accepted, input, key};
+use crate::output::{Document, Output, Table, date, json};
+use crate::session::Session;
+
+const LIST_EXAMPLES: &str = "Examples:\n  quorla definition list\n  quorla definition list -o id\n\n\
+    `quorla apply FILE` creates a definition.";
+const INFO_EXAMPLES: &str = "Examples:\n  quorla definition info nightly\n  \
+    quorla definition info nightly 2 > nightly.toml\n\n\
+    The output is a file that `quorla apply` accepts, with the state of the definition in comments.";
+const RUN_EXAMPLES: &str = "Examples:\n  quorla definition run nightly --wait\n  \
+    quorla definition run invoice '{\"order\": 7}'\n  quorla definition run build @push.json\n\n\
+    This also works while the definition is paused. A run is a job: `quorla job info last` shows its steps, and \
+    `quorla job logs last -f` follows their output.";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DefinitionCommand {
+    /// List definitions, with their last and next runs
+    #[command(after_help = LIST_EXAMPLES)]
+    List,
+    /// Print a definition as TOML
+    #[command(after_help = INFO_EXAMPLES)]
+    Info(Info),
+    /// List the runs of a definition, skipped ones, and its changes, newest first
+    #[command(after_help = history::EXAMPLES)]
+    History(history::History),
+    /// Start a run now
+    #[command(after_help = RUN_EXAMPLES)]
+    Run(Run),
+    /// Pause a definition: its schedule, webhook or event starts no runs
+    #[command(after_help = change::PAUSE_EXAMPLES)]
+    Pause(change::Pause),
+    /// Resume a paused definition
+    #[command(after_help = "Example:\n  quorla definition resume nightly")]
+    Resume(change::Target),
+    /// Make an earlier version the current one
+    #[command(after_help = change::ROLLBACK_EXAMPLES)]
+    Rollback(change::Rollback),
+    /// Remove a definition with all its versions; its runs continue
+    #[command(
+        after_help = "Examples:\n  quorla definition remove nightly --dry-run\n  quorla definition remove nightly"
+    )]
+    Remove(change::Target),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Info {
+    /// Name of the definition
+    #[arg(value_name = "DEFINITION")]
+    name: String,
+    /// Version to print [default: the current one]
+    #[arg(value_name = "VERSION")]
+    number: Option<u32>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Run {
+    /// Name of the definition
+    #[arg(value_name = "DEFINITION")]
+    name: String,
+    /// Input of the run: text or JSON, @FILE, or - for standard input [default: that of the definition]
+    #[arg(value_name = "INPUT", allow_negative_numbers = true)]
+    input: Option<String>,
+    /// Wait until the run has ended; the exit code is that of `quorla job wait`. Ctrl-C leaves it running
+    #[arg(long)]
+    wait: bool,
+    /// Idempotency key: a command that is repeated with the same key takes effect once
+    #[arg(long, value_name = "KEY", value_parser = key())]
+    idempotency_key: Option<String>,
+}
+
+pub(crate) async fn run(command: DefinitionCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    match command {
+        DefinitionCommand::List => list::run(session, output).await,
+        DefinitionCommand::Info(info) => show(&info, session, output).await,
+        DefinitionCommand::History(history) => history::run(&history, session, output).await,
+        DefinitionCommand::Run(run) => start(run, session, output).await,
+        DefinitionCommand::Pause(pause) => change::pause(pause, session, output).await,
+        DefinitionCommand::Resume(target) => change::resume(target, session, output).await,
+        DefinitionCommand::Rollback(rollback) => change::rollback(rollback, session, output).await,
+        DefinitionCommand::Remove(target) => change::remove(target, session, output).await,
+    }
+}
+
+async fn start(arguments: Run, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let input = input::given(arguments.input.as_deref(), output).await?.map(Payload::from);
+    let connected = session.connect().await?;
+    let submitted = connected.client.start_run(&arguments.name, input, arguments.idempotency_key).await?;
+    connected.remember(submitted.job_id);
+    let started = (submitted.job_id, format!("run of {}", arguments.name), json(&submitted));
+    accepted(&connected.client, started, arguments.wait, session, output).await
+}
+
+async fn show(arguments: &Info, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let client = session.connect().await?.client;
+    let view = client.definition(&arguments.name, arguments.number).await?;
+    if output.is_structured() {
+        output.document(&Document {
+            json: json(&view),
+            table: Table::pairs(),
+            ids: vec![view.summary.name.clone()],
+        })?;
+    } else {
+        output.raw(
+            format!("{}\n{}", comments(&view, client.server_ms()), crate::apply::as_toml(&view.definition)).as_bytes(),
+        )?;
+    }
+    for warning in &view.warnings {
+        output.say(format!("warning: {warning}"));
+    }
+    Ok(Exit::OK)
+}
+
+/// The state of a definition, as comments of a TOML file.
+fn comments(view: &DefinitionView, now_ms: u64) -> String {
+    let mut table = Table::pairs();
+    table.pair("version", format!("{} of {}", view.version, view.summary.version));
+    table.pair("applied", format!("{} by {}", date(view.applied_ms), history::who(&view.applied_by)));
+    list::add_state(&mut table, &view.summary, now_ms);
+    table.cells().iter().map(|row| format!("# {}\n", row.join(": "))).collect()
+}

@@ -1,0 +1,162 @@
+//! `quorla definition history`: the runs of a definition and the notes about it, in one list.
+
+use std::cmp::Reverse;
+
+use clap::Args;
+use quorla_client::{Cause, DefinitionHistory, DefinitionNote, Noted, RunSummary, SkipReason};
+use serde::Serialize;
+
+use crate::exit::Exit;
+use crate::fault::Fault;
+use crate::job::{PRINCIPAL_CHARS_SHOWN, state, took};
+use crate::output::{Document, Output, Table, date, json};
+use crate::session::Session;
+
+pub(super) const EXAMPLES: &str = "Examples:\n  quorla definition history nightly\n  \
+    quorla definition history nightly --limit 1000 -o jsonl\n\n\
+    Runs are listed as long as their jobs are kept. In JSON, each entry is {\"run\": ...} or {\"note\": ...}.";
+
+#[derive(Debug, Args)]
+pub(crate) struct History {
+    /// Name of the definition
+    #[arg(value_name = "DEFINITION")]
+    name: String,
+    /// Maximum number of rows, 1 to 100000
+    #[arg(short, long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    limit: u32,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Entry<'h> {
+    Run(&'h RunSummary),
+    Note(&'h DefinitionNote),
+}
+
+pub(super) async fn run(arguments: &History, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let client = session.connect().await?.client;
+    let limit = usize::try_from(arguments.limit).expect("a bounded number of rows");
+    let mut history = client.definition_history(&arguments.name, None).await?;
+    while history.next.is_some() && history.runs.len() < limit {
+        let page = client.definition_history(&arguments.name, history.next).await?;
+        history.runs.extend(page.runs);
+        history.next = page.next;
+    }
+    output.document(&document(&history, limit))?;
+    if history.next.is_some() || history.runs.len() + history.notes.len() > limit {
+        output.say("there are more: raise --limit");
+    }
+    Ok(Exit::OK)
+}
+
+/// What started a run.
+pub(crate) fn cause(cause: &Cause) -> String {
+    match cause {
+        Cause::Manual => "by hand".to_owned(),
+        Cause::Schedule { due_ms } => format!("schedule, due {}", date(*due_ms)),
+        Cause::Event(name) => format!("event {name}"),
+        Cause::Hook { delivery, event } => {
+            let event = event.as_ref().map_or_else(String::new, |event| format!(" {event}"));
+            let delivery = delivery.as_ref().map_or_else(String::new, |id| format!(", delivery {id}"));
+            format!("hook{event}{delivery}")
+        }
+    }
+}
+
+/// The name of a token, or the beginning of the fingerprint of a key.
+pub(super) fn who(by: &str) -> String {
+    match by.len() > PRINCIPAL_CHARS_SHOWN && by.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        true => format!("the key {}", &by[..PRINCIPAL_CHARS_SHOWN]),
+        false => by.to_owned(),
+    }
+}
+
+fn document(history: &DefinitionHistory, limit: usize) -> Document {
+    let mut entries: Vec<Entry<'_>> =
+        history.runs.iter().map(Entry::Run).chain(history.notes.iter().map(Entry::Note)).collect();
+    entries.sort_by_key(|entry| match entry {
+        Entry::Run(run) => Reverse(run.job.submitted_ms),
+        Entry::Note(note) => Reverse(note.at_ms),
+    });
+    entries.truncate(limit);
+    let mut table = Table::new(["TIME", "RUN", "STATE", "TOOK", "DETAIL"]);
+    let mut ids = Vec::new();
+    for entry in &entries {
+        match entry {
+            Entry::Run(run) => {
+                table.row(run_row(run));
+                ids.push(run.job.id.to_string());
+            }
+            Entry::Note(note) => table.row(note_row(note)),
+        }
+    }
+    Document { json: json(&entries), table, ids }
+}
+
+fn run_row(run: &RunSummary) -> [String; 5] {
+    let job = &run.job;
+    let mut details = vec![format!("version {}", run.version), cause(&run.cause)];
+    details.extend(run.retry_of.map(|other| format!("retry of {}", other.short())));
+    details.extend(run.retried_by.map(|other| format!("retried by {}", other.short())));
+    [date(job.submitted_ms), job.id.short(), state(job), took(Some(job.submitted_ms), job.ended_ms), details.join(", ")]
+}
+
+fn note_row(note: &DefinitionNote) -> [String; 5] {
+    let (what, mut details) = match note.what {
+        Noted::Applied { version, rollback_to: None } => ("applied", vec![format!("version {version}")]),
+        Noted::Applied { version, rollback_to: Some(to) } => {
+            ("applied", vec![format!("version {version}, a rollback to {to}")])
+        }
+        Noted::Paused => ("paused", Vec::new()),
+        Noted::Resumed => ("resumed", Vec::new()),
+        Noted::Skipped { first_due_ms, last_due_ms, reason } => {
+            let until = if last_due_ms == first_due_ms { String::new() } else { format!(" to {}", date(last_due_ms)) };
+            ("skipped", vec![format!("due {}{until}: {}", date(first_due_ms), why(reason))])
+        }
+        Noted::Dropped(reason) => ("dropped", vec![why(reason).to_owned()]),
+    };
+    details.extend((note.count > 1).then(|| format!("{} times", note.count)));
+    details.extend(note.by.as_ref().map(|by| format!("by {}", who(by))));
+    [date(note.at_ms), "-".to_owned(), what.to_owned(), "-".to_owned(), details.join(", ")]
+}
+
+const fn why(reason: SkipReason) -> &'static str {
+    match reason {
+        SkipReason::Missed => "missed during an outage",
+        SkipReason::RunIsWaiting => "an earlier run had not started yet",
+        SkipReason::ClusterIsFull => "the cluster had reached a limit on jobs or queues",
+        SkipReason::Paused => "the definition was paused",
+        SkipReason::BodyIsTooLarge => "the body of the webhook was too large",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorla_client::JobId;
+    use serde_json::json;
+
+    use super::document;
+
+    #[test]
+    fn runs_and_notes_are_merged_by_time() {
+        let id = JobId::from_parts(1, 1);
+        let job = json!({
+            "id": id, "name": "tick", "state": "failed", "queue": "default", "priority": 50, "submitted_ms": 2_000,
+            "ended_ms": 2_500, "attempts": 1, "paused": false,
+        });
+        let skipped = json!({"skipped": {"first_due_ms": 3_000, "last_due_ms": 5_000, "reason": "missed"}});
+        let history = serde_json::from_value(json!({
+            "runs": [{"job": job, "version": 1, "cause": "manual"}],
+            "notes": [
+                {"at_ms": 6_000, "count": 3, "what": skipped},
+                {"at_ms": 1_000, "count": 1, "by": "ann", "what": {"applied": {"version": 1}}},
+            ],
+        }))
+        .unwrap();
+        let rows: Vec<String> = document(&history, 3).table.cells().iter().map(|row| row[2..].join("|")).collect();
+        let skipped =
+            "skipped|-|due 1970-01-01 00:00:03+00:00 to 1970-01-01 00:00:05+00:00: missed during an outage, 3 times";
+        assert_eq!(rows, [skipped, "failed|500ms|version 1, by hand", "applied|-|version 1, by ann"]);
+        assert_eq!([1, 2].map(|limit| document(&history, limit).ids), [Vec::new(), vec![id.to_string()]]);
+    }
+}

@@ -1,0 +1,59 @@
+//! `quorla event publish`: starts the definitions that read an event.
+
+use clap::Args;
+use quorla_client::{EventPublished, PublishTerms};
+
+use crate::exit::Exit;
+use crate::fault::Fault;
+use crate::job::{input, key};
+use crate::output::{Document, Output, Table, json};
+use crate::session::Session;
+
+pub(super) const EXAMPLES: &str = "Examples:\n  quorla event publish orders '{\"order\": 7}'\n  \
+    quorla event publish orders @order.json --idempotency-key order-7\n\n\
+    Each definition with `on = { event = \"orders\" }` gets a run with this input. An event without readers is not stored. \
+    Inside a job, the event does not start the job's own definition. `quorla job retry --definition NAME` delivers failed \
+    events again to one reader.\n\n\
+    If the output is not a terminal and no format was chosen, it is only the ids of the runs.";
+
+#[derive(Debug, Args)]
+pub(crate) struct Publish {
+    /// Name of the event
+    #[arg(value_name = "EVENT")]
+    event: String,
+    /// Input of the runs: JSON, @FILE, or - for standard input [default: null]
+    #[arg(value_name = "INPUT", allow_negative_numbers = true)]
+    input: Option<String>,
+    /// Idempotency key: a command that is repeated with the same key takes effect once
+    #[arg(long, value_name = "KEY", value_parser = key())]
+    idempotency_key: Option<String>,
+}
+
+pub(super) async fn run(arguments: Publish, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let Publish { event, input, idempotency_key } = arguments;
+    let input = input::json("publish an event", input.as_deref(), output).await?;
+    let connected = session.connect().await?;
+    // A job may use a profile instead of its own token, so the cluster can't always tell who publishes.
+    let from = std::env::var("QUORLA_JOB_ID").ok().and_then(|id| id.parse().ok());
+    let published = connected.client.publish_with(&event, input, PublishTerms { from, idempotency_key }).await?;
+    let EventPublished { runs, paused } = &published;
+    if let Some(last) = runs.last() {
+        connected.remember(last.job_id);
+    }
+    let mut table = Table::pairs();
+    for run in runs {
+        table.pair(&run.job_id.to_string(), format!("run of {}", run.definition));
+    }
+    let ids = runs.iter().map(|run| run.job_id.to_string()).collect();
+    output.of_submitted().document(&Document { json: json(&published), table, ids })?;
+    for name in paused {
+        output.say(format!("quorla: {name} is paused, and will not get this event"));
+    }
+    if runs.is_empty() && paused.is_empty() {
+        let other = if from.is_some() { " other" } else { "" };
+        output.say(format!(
+            "quorla: no{other} definition reads the event {event}, so nothing runs; see quorla definition list"
+        ));
+    }
+    Ok(Exit::OK)
+}

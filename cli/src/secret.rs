@@ -1,0 +1,128 @@
+//! `quorla secret`: sets, lists and removes secrets.
+
+mod value;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use quorla_client::{SecretChanged, SecretView, check_short_name};
+
+use crate::exit::Exit;
+use crate::fault::Fault;
+use crate::job;
+use crate::output::{Document, Output, Table, date, json, printed};
+use crate::session::{Connected, Session};
+
+const SET_EXAMPLES: &str = "Examples:\n  quorla secret set db\n  quorla secret set deploy-key --file id_ed25519\n  \
+    openssl rand -hex 32 | quorla secret set github\n  quorla job run --secret PGPASSWORD=db -- /srv/report.sh\n\n\
+    The value comes from --file, from standard input, or from a prompt that does not show it. It is never an argument, \
+    because other users and the shell's history would see it. If it is a single line, its line break is dropped.";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SecretCommand {
+    /// Create a secret, or replace its value
+    #[command(after_help = SET_EXAMPLES)]
+    Set(Set),
+    /// List the secrets, without their values
+    #[command(after_help = "Examples:\n  quorla secret list\n  quorla secret list -o json")]
+    List,
+    /// Remove a secret; jobs that name it can no longer start
+    #[command(after_help = "Example:\n  quorla secret remove db")]
+    Remove(Remove),
+}
+
+#[derive(Debug, Args)]
+struct Named {
+    /// Name of the secret
+    #[arg(value_name = "NAME", value_parser = name)]
+    name: String,
+    /// Idempotency key: a command that is repeated with the same key takes effect once
+    #[arg(long, value_name = "KEY", value_parser = job::key())]
+    idempotency_key: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Set {
+    #[command(flatten)]
+    named: Named,
+    /// Read the value from this file [default: standard input, or a prompt on a terminal]
+    #[arg(short, long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Catches a value that is given as an argument, so that the error does not repeat it
+    #[arg(hide = true)]
+    misplaced: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Remove {
+    #[command(flatten)]
+    named: Named,
+    /// Show the secret that would be removed, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+}
+
+pub(crate) async fn run(command: SecretCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let document = match command {
+        SecretCommand::Set(arguments) => set(arguments, session, output).await?,
+        SecretCommand::List => rows(&session.connect().await?.client.secrets().await?),
+        SecretCommand::Remove(arguments) => remove(arguments, session, output).await?,
+    };
+    printed(output, &document, Exit::OK)
+}
+
+async fn set(arguments: Set, session: &Session, output: &Output) -> Result<Document, Fault> {
+    let Set { named: Named { name, idempotency_key }, file, misplaced } = arguments;
+    if !misplaced.is_empty() {
+        return Err(Fault::usage("set a secret: the value can't be an argument, where other users could see it")
+            .hint(format!("Run `quorla secret set {name}` and type the value, pipe it in, or use --file.")));
+    }
+    let Connected { client, profile, .. } = session.connect().await?;
+    let value = value::read(&name, file, output).await?;
+    let changed = client.set_secret(&name, &value, idempotency_key).await?;
+    output.say(format!("quorla: the secret {name} is set (profile {profile})"));
+    Ok(shown(&changed))
+}
+
+async fn remove(arguments: Remove, session: &Session, output: &Output) -> Result<Document, Fault> {
+    let Remove { named: Named { name, idempotency_key }, dry_run } = arguments;
+    let Connected { client, profile, .. } = session.connect().await?;
+    if !dry_run {
+        let changed = client.remove_secret(&name, idempotency_key).await?;
+        output.say(format!("quorla: the secret {name} is removed (profile {profile})"));
+        return Ok(shown(&changed));
+    }
+    let Some(secret) = client.secrets().await?.into_iter().find(|secret| secret.name == name) else {
+        return Err(Fault::new(Exit::NOT_FOUND, "not_found", format!("remove a secret: there is no secret {name}"))
+            .hint("`quorla secret list` shows the names."));
+    };
+    output.say(format!("quorla: the secret {name} would be removed (profile {profile})"));
+    Ok(shown(&SecretChanged { name, version: secret.version }))
+}
+
+fn name(text: &str) -> Result<String, String> {
+    check_short_name("a secret", text).map_err(|refusal| refusal.hint.unwrap_or(refusal.message))?;
+    Ok(text.to_owned())
+}
+
+fn shown(changed: &SecretChanged) -> Document {
+    let mut table = Table::pairs();
+    table.pair("secret", &changed.name);
+    table.pair("version", changed.version);
+    Document { json: json(changed), table, ids: vec![changed.name.clone()] }
+}
+
+fn rows(secrets: &[SecretView]) -> Document {
+    let mut table = Table::new(["NAME", "STATE", "VERSION", "CHANGED", "BY"]);
+    for secret in secrets {
+        let state = if secret.lost { "lost" } else { "ok" };
+        table.row([
+            secret.name.clone(),
+            state.to_owned(),
+            secret.version.to_string(),
+            date(secret.changed_ms),
+            secret.by.clone(),
+        ]);
+    }
+    Document { json: json(&secrets), table, ids: secrets.iter().map(|secret| secret.name.clone()).collect() }
+}

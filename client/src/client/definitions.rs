@@ -1,0 +1,169 @@
+//! Calls about definitions, their runs, and the events that start them.
+
+use quorla_api::{
+    ApplyDefinition, ChangeDefinition, Definition, DefinitionApplied, DefinitionChange, DefinitionHistory,
+    DefinitionPage, DefinitionReply, DefinitionRequest, DefinitionSummary, DefinitionView, DueTimes, EventPublished,
+    JobId, Payload, PublishEvent, Reply, Request, RetryRun, StartRun, Submitted,
+};
+
+use super::{Client, foreign};
+use crate::error::Error;
+
+/// Options of [`Client::retry_with`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RetryTerms {
+    /// A step that runs again even if it has succeeded, as do all steps that wait for it.
+    pub from: Option<String>,
+    /// Another input for everything that runs again.
+    pub input: Option<Payload>,
+    /// A retry that is repeated with the same key takes effect once.
+    pub idempotency_key: Option<String>,
+}
+
+/// Options of [`Client::publish_with`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PublishTerms {
+    /// The job that publishes the event, whose own definition it does not start. Default: the job whose token is used, if any.
+    pub from: Option<JobId>,
+    /// An event that is repeated with the same key takes effect once.
+    pub idempotency_key: Option<String>,
+}
+
+/// Sends a [`DefinitionRequest`], and takes the kind of reply that fits.
+macro_rules! ask_for {
+    ($client:expr, $request:expr, $job:expr, $reply:ident) => {{
+        let request = Request::Definition($request);
+        match $client.ask(&request, $job).await? {
+            Reply::Definition(DefinitionReply::$reply(value)) => Ok(value),
+            _ => Err(foreign(&request)),
+        }
+    }};
+}
+
+impl Client {
+    /// Creates a definition, or a new version of it. If it equals the current version, nothing changes.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `invalid_request` or `limit_exceeded`.
+    pub async fn apply_definition(
+        &self,
+        definition: Definition,
+        idempotency_key: Option<String>,
+    ) -> Result<DefinitionApplied, Error> {
+        let apply = ApplyDefinition { request_id: self.draw_request_id(), definition, dry_run: false, idempotency_key };
+        ask_for!(self, DefinitionRequest::Apply(Box::new(apply)), None, Applied).map(|applied| *applied)
+    }
+
+    /// Says what [`Client::apply_definition`] would do, and changes nothing.
+    ///
+    /// # Errors
+    /// As [`Client::apply_definition`].
+    pub async fn check_definition(&self, definition: Definition) -> Result<DefinitionApplied, Error> {
+        let apply =
+            ApplyDefinition { request_id: self.draw_request_id(), definition, dry_run: true, idempotency_key: None };
+        ask_for!(self, DefinitionRequest::Apply(Box::new(apply)), None, Applied).map(|applied| *applied)
+    }
+
+    /// Pauses, resumes, rolls back or removes a definition. Returns its new state; `None` if it was removed.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `not_found` if there is no such definition or version.
+    pub async fn change_definition(
+        &self,
+        name: &str,
+        change: DefinitionChange,
+        idempotency_key: Option<String>,
+    ) -> Result<Option<DefinitionSummary>, Error> {
+        let change =
+            ChangeDefinition { request_id: self.draw_request_id(), name: name.to_owned(), change, idempotency_key };
+        let changed = ask_for!(self, DefinitionRequest::Change(change), None, Changed)?;
+        Ok(changed.map(|summary| *summary))
+    }
+
+    /// A page of definitions, sorted by name. `after` is the `next` of the page before.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] if there is no quorum to read with.
+    pub async fn definitions(&self, after: Option<String>) -> Result<DefinitionPage, Error> {
+        ask_for!(self, DefinitionRequest::List { after, read: self.read }, None, List)
+    }
+
+    /// A definition in full: its current version, or an earlier one.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `not_found` if there is no such definition or version.
+    pub async fn definition(&self, name: &str, version: Option<u32>) -> Result<DefinitionView, Error> {
+        let request = DefinitionRequest::Info { name: name.to_owned(), version, read: self.read };
+        ask_for!(self, request, None, Info).map(|view| *view)
+    }
+
+    /// A page of the runs of a definition, and what else happened to it. `before` is the `next` of the page before.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `not_found` if there is no such definition.
+    pub async fn definition_history(&self, name: &str, before: Option<JobId>) -> Result<DefinitionHistory, Error> {
+        ask_for!(self, DefinitionRequest::History { name: name.to_owned(), before, read: self.read }, None, History)
+    }
+
+    /// The next due times of a definition, at most `limits::DUE_TIMES_MAX`.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if there is no such definition, or it has no schedule.
+    pub async fn due_times(&self, name: &str, count: u32) -> Result<DueTimes, Error> {
+        ask_for!(self, DefinitionRequest::Next { name: name.to_owned(), count, read: self.read }, None, Next)
+    }
+
+    /// Starts a definition, with this input or its own. The run is a job, so [`Client::wait`] waits for it.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `not_found` if there is no such definition; as [`Client::submit`].
+    pub async fn start_run(
+        &self,
+        name: &str,
+        input: Option<Payload>,
+        idempotency_key: Option<String>,
+    ) -> Result<Submitted, Error> {
+        let job_id = self.draw_job_id();
+        let start = StartRun { job_id, name: name.to_owned(), input, idempotency_key };
+        ask_for!(self, DefinitionRequest::Run(start), Some(job_id), Started)
+    }
+
+    /// As [`Client::retry`], from a step of a run, or with another input.
+    ///
+    /// # Errors
+    /// As [`Client::retry`]; [`Error::Refused`] if the job has no such step.
+    pub async fn retry_with(&self, of: JobId, terms: RetryTerms) -> Result<Submitted, Error> {
+        let RetryTerms { from, input, idempotency_key } = terms;
+        if from.is_none() && input.is_none() {
+            // This request also works with older nodes.
+            return self.retry(of, idempotency_key).await;
+        }
+        let job_id = if of.is_array() { self.draw_array_id() } else { self.draw_job_id() };
+        let retry = RetryRun { job_id, of, from, input, idempotency_key };
+        ask_for!(self, DefinitionRequest::Retry(retry), Some(job_id), Started)
+    }
+
+    /// Starts a run with this input for each definition that reads the event. An event without readers is not stored.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `limit_exceeded` if the input is above `limits::EVENT_BYTES_MAX`; as [`Client::submit`].
+    pub async fn publish(&self, event: &str, input: impl Into<Payload>) -> Result<EventPublished, Error> {
+        self.publish_with(event, input, PublishTerms::default()).await
+    }
+
+    /// As [`Client::publish`], with options.
+    ///
+    /// # Errors
+    /// As [`Client::publish`].
+    pub async fn publish_with(
+        &self,
+        event: &str,
+        input: impl Into<Payload>,
+        terms: PublishTerms,
+    ) -> Result<EventPublished, Error> {
+        let PublishTerms { from, idempotency_key } = terms;
+        let request_id = self.draw_request_id();
+        let publish = PublishEvent { request_id, event: event.to_owned(), input: input.into(), from, idempotency_key };
+        ask_for!(self, DefinitionRequest::Publish(publish), None, Published)
+    }
+}

@@ -1,0 +1,54 @@
+//! Calls about secrets.
+
+use quorla_api::{
+    RemoveSecret, Reply, Request, SecretChanged, SecretReply, SecretRequest, SecretValue, SecretView, SetSecret,
+};
+
+use super::{Client, foreign};
+use crate::error::Error;
+
+impl Client {
+    /// All secrets by name, without their values.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] when there is no quorum to read with.
+    pub async fn secrets(&self) -> Result<Vec<SecretView>, Error> {
+        let request = Request::Secret(SecretRequest::List(self.read));
+        match self.ask(&request, None).await? {
+            Reply::Secret(SecretReply::List(list)) => Ok(list.secrets),
+            _ => Err(foreign(&request)),
+        }
+    }
+
+    /// Creates a secret, or replaces its value. Attempts that start from now on get the new value.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] for an invalid name or value, and with `denied` if the caller is no administrator.
+    pub async fn set_secret(
+        &self,
+        name: &str,
+        value: &str,
+        idempotency_key: Option<String>,
+    ) -> Result<SecretChanged, Error> {
+        let request_id = self.draw_request_id();
+        let set = SetSecret { request_id, name: name.to_owned(), value: SecretValue::new(value), idempotency_key };
+        self.change_secret(SecretRequest::Set(set)).await
+    }
+
+    /// Removes a secret. Jobs that name it can no longer start.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `not_found`, or with `denied` if the caller is no administrator.
+    pub async fn remove_secret(&self, name: &str, idempotency_key: Option<String>) -> Result<SecretChanged, Error> {
+        let remove = RemoveSecret { request_id: self.draw_request_id(), name: name.to_owned(), idempotency_key };
+        self.change_secret(SecretRequest::Remove(remove)).await
+    }
+
+    async fn change_secret(&self, request: SecretRequest) -> Result<SecretChanged, Error> {
+        let request = Request::Secret(request);
+        match self.ask(&request, None).await? {
+            Reply::Secret(SecretReply::Changed(changed)) => Ok(changed),
+            _ => Err(foreign(&request)),
+        }
+    }
+}

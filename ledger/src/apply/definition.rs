@@ -1,0 +1,265 @@
+//! Stores and changes definitions, and keeps their history. `trigger.rs` starts their runs.
+
+use quorla_api::{DefinitionChange, check_short_name};
+
+use crate::{
+    apply::{
+        Outcome,
+        array::check_range,
+        job::check_reason,
+        request::{self, Seen},
+        transaction::{Transaction, len},
+    },
+    codec,
+    command::{DefinitionCommand, FirstDue, Request},
+    definition::{DefinitionOutcome, DefinitionRecord, DefinitionRefusal, NoteRecord, Noted, Template, VersionRecord},
+    ids::Principal,
+    ledger::Records,
+    limits::{
+        DEFINITION_NOTES_KEPT, DEFINITION_VERSIONS_KEPT, DEFINITIONS_BYTES_MAX, DEFINITIONS_MAX, EVENT_BYTES_MAX,
+        EVENT_READERS_MAX, EXPIRED_RECORDS_MAX, GRAPH_JOBS_MAX, Limit, RUNS_STARTED_MAX,
+    },
+    record::Pause,
+    reply::{Refusal, Reply},
+    spec::check::within,
+    tables,
+};
+
+pub(super) const DONE: Reply = Reply::Definition(DefinitionOutcome::Done);
+
+/// A version that is about to be stored.
+struct NewVersion<'a> {
+    by: Principal,
+    template: Template,
+    first_due: Option<&'a FirstDue>,
+    rollback_to: Option<u32>,
+}
+
+impl<R: Records> Transaction<'_, R> {
+    pub(crate) fn dispatch_definition(&mut self, command: DefinitionCommand) -> Outcome {
+        check(&command)?;
+        match command {
+            DefinitionCommand::Apply { request, template, first_due } => {
+                self.apply_definition(&request, *template, first_due.as_ref())
+            }
+            DefinitionCommand::Change { request, name, change, first_due } => {
+                self.change_definition(&request, &name, change, first_due.as_ref())
+            }
+            DefinitionCommand::Start { request, name, input, seed } => self.start_by_hand(&request, &name, input, seed),
+            DefinitionCommand::Retry(retry) => self.retry_from(retry),
+            DefinitionCommand::Publish(publish) => self.publish(&publish),
+            DefinitionCommand::Deliver(delivery) => self.deliver(delivery),
+            DefinitionCommand::NoteDropped { name, reason } => {
+                self.note_dropped(self.definition(&name)?, reason);
+                Ok(DONE)
+            }
+            DefinitionCommand::FireSchedules { dues, seed } => {
+                dues.iter().for_each(|due| self.fire_schedule(due, seed));
+                Ok(DONE)
+            }
+            DefinitionCommand::AdvanceRun { run } => self.advance_run(run),
+            DefinitionCommand::DeliverClusterEvents => self.deliver_cluster_events(),
+            DefinitionCommand::ExpireDeliveries { deliveries } => self.expire_deliveries(&deliveries),
+        }
+    }
+
+    pub(super) fn definition(&self, name: &str) -> Result<DefinitionRecord, DefinitionRefusal> {
+        self.read(&tables::definition(name)).ok_or(DefinitionRefusal::IsUnknown)
+    }
+
+    pub(super) fn current_version(&self, record: &DefinitionRecord) -> VersionRecord {
+        self.read(&tables::definition_version(&record.name, record.version)).expect("the current version is kept")
+    }
+
+    /// Stores a definition, and keeps the hot state equal to the tables.
+    pub(super) fn save_definition(&mut self, record: &DefinitionRecord) {
+        if let Ok(former) = self.definition(&record.name) {
+            self.hot_mut().definitions.remove(&former);
+        }
+        self.hot_mut().definitions.put(record);
+        self.put(tables::definition(&record.name), record);
+    }
+
+    /// Adds a note to the history of a definition, which the caller saves. A repetition extends the newest note, so that it does
+    /// not push older ones out.
+    pub(super) fn note(&mut self, record: &mut DefinitionRecord, by: Option<Principal>, what: Noted) {
+        let mut note = NoteRecord { at: self.now(), by, count: 1, what };
+        let newest: Option<NoteRecord> = self.read(&tables::definition_note(&record.name, record.notes));
+        match (newest, &mut note.what) {
+            (Some(NoteRecord { count, what: Noted::Dropped(former), .. }), Noted::Dropped(reason))
+                if former == *reason =>
+            {
+                note.count += count;
+            }
+            (
+                Some(NoteRecord {
+                    count,
+                    what: Noted::Skipped { first_due_ms: first, last_due_ms: last, reason: former },
+                    ..
+                }),
+                Noted::Skipped { first_due_ms, reason, .. },
+            ) if former == *reason && record.last_due.is_some_and(|due| due.0 == last) => {
+                note.count += count;
+                *first_due_ms = first;
+            }
+            _ => record.notes += 1,
+        }
+        if note.count == 1 && record.notes > DEFINITION_NOTES_KEPT {
+            self.delete(tables::definition_note(&record.name, record.notes - DEFINITION_NOTES_KEPT));
+        }
+        self.put(tables::definition_note(&record.name, record.notes), note);
+    }
+
+    fn apply_definition(&mut self, request: &Request, template: Template, first_due: Option<&FirstDue>) -> Outcome {
+        let digest = request::digest("apply", &codec::encode(&template.definition));
+        if let Seen::Before(reply) = self.admit(request, &digest)? {
+            return Ok(reply);
+        }
+        let name = template.definition.name.clone();
+        let mut record = self.definition(&name).unwrap_or(DefinitionRecord { name, ..DefinitionRecord::default() });
+        let changed = record.version == 0 || self.current_version(&record).template.definition != template.definition;
+        if changed {
+            self.add_version(
+                &mut record,
+                NewVersion { by: request.principal, template, first_due, rollback_to: None },
+            )?;
+        }
+        let reply = Reply::Definition(DefinitionOutcome::Applied { version: record.version, changed });
+        self.remember(request, digest, &reply);
+        Ok(reply)
+    }
+
+    fn change_definition(
+        &mut self,
+        request: &Request,
+        name: &str,
+        change: DefinitionChange,
+        first_due: Option<&FirstDue>,
+    ) -> Outcome {
+        let digest = request::digest("change definition", &codec::encode(&(name, &change)));
+        if let Seen::Before(reply) = self.admit(request, &digest)? {
+            return Ok(reply);
+        }
+        let (mut record, by) = (self.definition(name)?, request.principal);
+        match change {
+            DefinitionChange::Pause { reason } if record.paused.is_none() => {
+                record.paused = Some(Pause { by, since: self.now(), reason });
+                record.next_due = None;
+                self.note(&mut record, Some(by), Noted::Paused);
+                self.save_definition(&record);
+            }
+            DefinitionChange::Resume if record.paused.is_some() => {
+                record.paused = None;
+                record.restart_schedule(first_due)?;
+                self.note(&mut record, Some(by), Noted::Resumed);
+                self.save_definition(&record);
+            }
+            DefinitionChange::Pause { .. } | DefinitionChange::Resume => {}
+            DefinitionChange::Rollback { to } => {
+                let to = to.unwrap_or(record.version - 1);
+                let VersionRecord { template, .. } =
+                    self.read(&tables::definition_version(name, to)).ok_or(DefinitionRefusal::VersionIsUnknown)?;
+                self.add_version(&mut record, NewVersion { by, template, first_due, rollback_to: Some(to) })?;
+            }
+            DefinitionChange::Remove => self.remove_definition(&record),
+        }
+        self.remember(request, digest, &DONE);
+        Ok(DONE)
+    }
+
+    fn add_version(&mut self, record: &mut DefinitionRecord, new: NewVersion<'_>) -> Result<(), DefinitionRefusal> {
+        let NewVersion { by, template, first_due, rollback_to } = new;
+        let all = &self.hot().definitions;
+        let is_one_too_many = record.version == 0 && all.count >= DEFINITIONS_MAX;
+        if is_one_too_many || all.bytes >= DEFINITIONS_BYTES_MAX || record.version == u32::MAX {
+            return Err(DefinitionRefusal::AreExhausted);
+        }
+        if record.on != template.definition.on {
+            record.on.clone_from(&template.definition.on);
+            if record.event().is_some_and(|event| all.readers(event).count() >= EVENT_READERS_MAX) {
+                return Err(DefinitionRefusal::ReadersAreExhausted);
+            }
+            record.restart_schedule(first_due)?;
+        }
+        record.version += 1;
+        let version = VersionRecord { at: self.now(), by, template };
+        record.bytes.0 += self.put(tables::definition_version(&record.name, record.version), version).0;
+        let oldest = tables::definition_version(&record.name, record.version.saturating_sub(DEFINITION_VERSIONS_KEPT));
+        if let Some(bytes) = self.read_bytes(&oldest) {
+            record.bytes.0 -= len(&bytes).0;
+            self.delete(oldest);
+        }
+        self.note(record, Some(by), Noted::Applied { version: record.version, rollback_to });
+        self.save_definition(record);
+        Ok(())
+    }
+
+    fn remove_definition(&mut self, record: &DefinitionRecord) {
+        for version in record.version.saturating_sub(DEFINITION_VERSIONS_KEPT)..record.version {
+            self.delete(tables::definition_version(&record.name, version + 1));
+        }
+        for note in record.notes.saturating_sub(DEFINITION_NOTES_KEPT)..record.notes {
+            self.delete(tables::definition_note(&record.name, note + 1));
+        }
+        self.delete(tables::definition(&record.name));
+        self.hot_mut().definitions.remove(record);
+    }
+}
+
+impl DefinitionRecord {
+    /// Takes the next due time from the proposer, if that was computed for this schedule.
+    fn restart_schedule(&mut self, first_due: Option<&FirstDue>) -> Result<(), DefinitionRefusal> {
+        self.next_due = first_due.and_then(|first| first.at).filter(|_| self.paused.is_none());
+        // I12: a proposer whose clock is behind must not bring back a due time that has had its run.
+        let is_repeated = self.next_due.is_some() && self.next_due <= self.last_due;
+        match is_repeated || first_due.map(|first| &first.schedule) != self.schedule() {
+            true => Err(DefinitionRefusal::HasChanged),
+            false => Ok(()),
+        }
+    }
+}
+
+impl From<DefinitionRefusal> for Refusal {
+    fn from(refusal: DefinitionRefusal) -> Self {
+        Self::Definition(refusal)
+    }
+}
+
+/// Checks everything about a command that needs no state.
+pub(crate) fn check(command: &DefinitionCommand) -> Result<(), Refusal> {
+    let input = |input: Option<&[u8]>| {
+        within(Limit::StdinBytes, len(input.unwrap_or_default()).0).map_err(Refusal::SpecIsInvalid)
+    };
+    let at_most = |count, max| if count <= max { Ok(()) } else { Err(Refusal::CommandIsTooLarge) };
+    match command {
+        DefinitionCommand::Apply { template, .. } => check_template(template),
+        DefinitionCommand::Change { change: DefinitionChange::Pause { reason }, .. } => check_reason(reason.as_deref()),
+        DefinitionCommand::Start { input: bytes, .. } => input(bytes.as_deref()),
+        DefinitionCommand::Retry(retry) => input(retry.input.as_deref()),
+        DefinitionCommand::Publish(publish) => at_most(publish.input.len(), EVENT_BYTES_MAX),
+        DefinitionCommand::Deliver(delivery) => {
+            valid(delivery.id.iter().chain(&delivery.event).all(|text| crate::key::check(text).is_ok()))?;
+            input(Some(&delivery.input))
+        }
+        DefinitionCommand::FireSchedules { dues, .. } => at_most(dues.len(), RUNS_STARTED_MAX),
+        DefinitionCommand::ExpireDeliveries { deliveries } => at_most(deliveries.len(), EXPIRED_RECORDS_MAX),
+        DefinitionCommand::Change { .. }
+        | DefinitionCommand::NoteDropped { .. }
+        | DefinitionCommand::AdvanceRun { .. }
+        | DefinitionCommand::DeliverClusterEvents => Ok(()),
+    }
+}
+
+/// After this check, only a lack of room can keep a run or a step from being accepted.
+fn check_template(Template { definition, spec, plan }: &Template) -> Result<(), Refusal> {
+    valid(check_short_name("a definition", &definition.name).is_ok() && plan.len() <= GRAPH_JOBS_MAX)?;
+    for spec in plan.iter().map(|step| &step.spec).chain([spec]) {
+        valid(spec.after.is_empty() && spec.not_before_ms.is_none())?;
+        spec.check().map_err(Refusal::SpecIsInvalid)?;
+    }
+    plan.iter().try_for_each(|step| step.tasks.map_or(Ok(()), |tasks| check_range(&step.spec, tasks)))
+}
+
+fn valid(is_valid: bool) -> Result<(), DefinitionRefusal> {
+    if is_valid { Ok(()) } else { Err(DefinitionRefusal::IsInvalid) }
+}

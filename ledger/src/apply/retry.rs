@@ -1,0 +1,88 @@
+//! Repeats an ended job, task, array or run as a new one, because ended jobs never change (I6).
+
+use crate::{
+    apply::{
+        Outcome,
+        job::{NewJob, Placement, check_kind},
+        request::{self, Digest, Seen},
+        run::NewRun,
+        transaction::Transaction,
+    },
+    codec,
+    command::{Request, RetryFrom},
+    definition::DefinitionRefusal,
+    ids::JobId,
+    ledger::Records,
+    record::{JobExtras, JobState},
+    reply::Refusal,
+    spec::JobSpec,
+    tables,
+};
+
+/// A new job or array that continues an ended one.
+pub(super) struct Repetition<'a> {
+    pub(super) request: &'a Request,
+    pub(super) digest: Digest,
+    pub(super) of: JobId,
+    pub(super) spec: JobSpec,
+    pub(super) seed: u64,
+}
+
+impl<R: Records> Transaction<'_, R> {
+    pub(crate) fn retry_from(&mut self, retry: RetryFrom) -> Outcome {
+        let RetryFrom { request, job, from, input, seed } = retry;
+        check_kind(if job.is_array() { request.id.is_array() } else { request.id.is_plain() })?;
+        let digest = match (&from, &input) {
+            (None, None) => request::digest("retry", &job.0.to_be_bytes()),
+            changes => request::digest("retry from", &codec::encode(&(job, changes))),
+        };
+        if let Seen::Before(reply) = self.admit(&request, &digest)? {
+            return Ok(reply);
+        }
+        if self.hot().is_live(job) {
+            return Err(Refusal::JobIsLive);
+        }
+        let ended = job.is_plain().then(|| self.ended_job(job)).flatten();
+        if ended.as_ref().is_some_and(|record| record.question().is_some() && record.attempts_made == 0) {
+            return Err(Refusal::QuestionIsNotRetried);
+        }
+        let mut spec = match job.of_task() {
+            Some((array, index)) => self.spec_of_task(array, index)?,
+            // A specification is kept exactly as long as its job, which is not live.
+            None => self.read(&tables::spec(job)).ok_or(Refusal::JobIsUnknown)?,
+        };
+        (spec.not_before_ms, spec.after) = (None, Vec::new());
+        if let Some(input) = input {
+            spec.set_input(input);
+        }
+        let run = ended.as_ref().and_then(|record| record.run());
+        let plan = run.map_or_else(Vec::new, |_| self.plan_of(job));
+        let unknown =
+            || DefinitionRefusal::StepIsUnknown { steps: plan.iter().map(|step| step.name.clone()).collect() };
+        let from = from.map(|from| plan.iter().position(|step| step.name == from).ok_or_else(unknown)).transpose()?;
+        let Some(run) = run else {
+            return self.repeat(Repetition { request: &request, digest, of: job, spec, seed }, Placement::AtOnce);
+        };
+        // A run that has succeeded is repeated as a whole, like any other job.
+        let is_whole = ended.as_ref().is_some_and(|record| matches!(record.state, JobState::Succeeded { .. }));
+        let progress = run.retried(&plan, from, is_whole && from.is_none())?;
+        let new = NewRun { submitter: request.principal, spec, plan, progress, retry_of: Some(job) };
+        self.accept_run(&request, digest, new, seed)
+    }
+
+    /// A new job takes over the steps that the ended one has requested. A new array has the tasks that did not succeed.
+    pub(super) fn repeat(&mut self, again: Repetition<'_>, placement: Placement) -> Outcome {
+        if again.of.is_array() {
+            return self.retry_array(again);
+        }
+        let Repetition { request, digest, of, spec, seed } = again;
+        let list = if of.is_plain() { self.list_to_take_over(of)? } else { None };
+        let extras = list.map(|list| Box::new(JobExtras { list: Some(list), ..JobExtras::default() }));
+        let new = NewJob { retry_of: Some(of), extras, ..NewJob::new(request, digest, &spec, seed) };
+        let reply = self.accept(new, placement)?;
+        if let Some(list) = list {
+            self.take_over(list, request.id);
+        }
+        Ok(reply)
+    }
+}

@@ -1,0 +1,212 @@
+//! Accepts runs of definitions, and takes those with steps to their end.
+//!
+//! A run waits for its steps as a job waits for those in its `after`, so the end of a step touches at most the run's record.
+//! `AdvanceRun` then starts, stops or skips a bounded number of steps (R29).
+
+use crate::{
+    apply::{
+        Outcome,
+        definition::DONE,
+        job::{NewJob, Placement},
+        request::Digest,
+        retry::Repetition,
+        transaction::{Transaction, len},
+    },
+    codec,
+    command::Request,
+    definition::{DefinitionRefusal, RunRecord},
+    ids::{JobId, Principal},
+    ledger::Records,
+    limits::{RUN_ACTIONS_MAX, RUN_FULL_PAUSE, RUN_RECORDS_ENOUGH},
+    outcome::{StopCause, Tails},
+    record::{JobExtras, JobRecord, Stored},
+    reply::Refusal,
+    run::{Next, PlannedStep, RunProgress, RunStepState, StepProgress},
+    spec::{JobSpec, When},
+    tables,
+};
+
+/// Why a step was cancelled, for its history.
+const RUN_STOPPED: &str = "its run was cancelled, or took too long";
+
+/// A run that is about to be accepted. Without a plan, it is an ordinary job.
+pub(super) struct NewRun {
+    pub(super) submitter: Principal,
+    pub(super) spec: JobSpec,
+    pub(super) plan: Vec<PlannedStep>,
+    pub(super) progress: RunProgress,
+    pub(super) retry_of: Option<JobId>,
+}
+
+impl NewRun {
+    /// At least the bytes that it adds to those of live jobs.
+    pub(super) fn bytes(&self) -> u64 {
+        len(&codec::encode(&Stored::V1(&self.spec))).0 + len(&codec::encode(&Stored::V1(&self.plan))).0
+    }
+}
+
+impl<R: Records> Transaction<'_, R> {
+    pub(super) fn accept_run(&mut self, request: &Request, digest: Digest, run: NewRun, seed: u64) -> Outcome {
+        let NewRun { submitter, spec, plan, progress, retry_of } = run;
+        let run = (!plan.is_empty()).then(|| Box::new(progress));
+        let extras = Some(Box::new(JobExtras { run, ..JobExtras::default() }));
+        let new = NewJob { submitter, retry_of, extras, ..NewJob::new(request, digest, &spec, seed) };
+        let reply = self.accept(new, Placement::ByPlanner)?;
+        if !plan.is_empty() {
+            let mut record = self.live_job(request.id).expect("a run ends by a later command");
+            let bytes = self.put(tables::run_plan(record.id), plan);
+            record.kept_bytes.0 += bytes.0;
+            self.meta().live_bytes.0 += bytes.0;
+            self.save_job(&record);
+        }
+        Ok(reply)
+    }
+
+    /// Adds a new job to the history of its definition, if it is a run.
+    pub(super) fn list_run(&mut self, record: &JobRecord) {
+        let Some(name) = record.definition() else { return };
+        self.put(tables::run(name, record.id), RunRecord { job: record.id, retried_by: None });
+        if let Some(job) = record.retry_of {
+            self.put(tables::run(name, job), RunRecord { job, retried_by: Some(record.id) });
+        }
+    }
+
+    /// Deletes the records that only runs have, when a job is removed.
+    pub(super) fn forget_run(&mut self, record: &JobRecord) {
+        if let Some(name) = record.definition() {
+            self.delete(tables::run(name, record.id));
+        }
+        if record.run().is_some() {
+            self.delete(tables::run_plan(record.id));
+        }
+    }
+
+    pub(super) fn plan_of(&self, run: JobId) -> Vec<PlannedStep> {
+        self.read(&tables::run_plan(run)).expect("a plan is kept with its run")
+    }
+
+    /// Whether this live job, or one of its steps, has had an attempt.
+    pub(super) fn is_under_way(&self, record: &JobRecord) -> bool {
+        let has_run = |step: &StepProgress| step.has_run || step.started().is_some_and(|job| self.had_attempt(job));
+        record.attempts_made > 0 || record.run().is_some_and(|run| run.steps.iter().any(has_run))
+    }
+
+    /// Records how steps have ended, and what their results mean for conditions. From then on, retention may remove their jobs.
+    pub(super) fn note_ended_steps(&self, record: &mut JobRecord, plan: &[PlannedStep]) {
+        let run = record.run_mut().expect("only runs have a plan");
+        for (position, planned) in plan.iter().enumerate() {
+            let step = &mut run.steps[position];
+            let Some(job) = step.started().filter(|job| !self.hot().is_live(*job)) else { continue };
+            step.has_run = self.had_attempt(job);
+            step.state = match self.ended_with(job) {
+                Some(When::Success) => RunStepState::Succeeded,
+                Some(_) => RunStepState::Failed,
+                None => RunStepState::Cancelled,
+            };
+            let has_succeeded = step.state == RunStepState::Succeeded;
+            for (later, progress) in plan.iter().zip(&mut run.steps) {
+                if let Some(condition) = later.condition.as_ref().filter(|condition| condition.step == planned.name) {
+                    progress.condition_holds = has_succeeded && condition.holds(&self.result_of(job));
+                }
+            }
+            run.advance_at = Some(self.now());
+        }
+    }
+
+    pub(super) fn advance_run(&mut self, id: JobId) -> Outcome {
+        let is_due = |record: &JobRecord| record.run().is_some_and(|run| run.advance_at.is_some());
+        let mut record = self.live_job(id).filter(is_due).ok_or(DefinitionRefusal::HasChanged)?;
+        let plan = self.plan_of(id);
+        self.note_ended_steps(&mut record, &plan);
+        let run = self.advanced(&record, &plan);
+        if let Some(end) = run.end(&plan, self.now()) {
+            record.state = end;
+        }
+        *record.run_mut().expect("checked above") = run;
+        self.save_job(&record);
+        Ok(DONE)
+    }
+
+    /// Does what the steps of a run need, as far as one command may, and returns how far the run is then.
+    fn advanced(&mut self, record: &JobRecord, plan: &[PlannedStep]) -> RunProgress {
+        let mut run = RunProgress { advance_at: None, ..record.run().expect("only runs have a plan").clone() };
+        let is_paused = record.paused.is_some() && run.stop.is_none();
+        let records_enough = self.records_touched() + RUN_RECORDS_ENOUGH;
+        let mut actions = 0;
+        for (position, planned) in plan.iter().enumerate() {
+            let Some(next) = run.next(position, planned) else { continue };
+            let step = &mut run.steps[position];
+            match next {
+                Next::Skip(why) => (step.state, step.skipped) = (RunStepState::Skipped, Some(why)),
+                Next::Start if is_paused => {}
+                _ if actions == RUN_ACTIONS_MAX || self.records_touched() >= records_enough => {
+                    run.advance_at = Some(self.now());
+                }
+                Next::Start => match self.start_step(record, planned, step.job) {
+                    Ok(job) => {
+                        (step.state, step.job) = (RunStepState::Started, Some(job));
+                        actions += 1;
+                    }
+                    Err(_) => run.advance_at = Some(self.now().after(RUN_FULL_PAUSE)),
+                },
+                Next::Stop(job) => {
+                    self.stop_step(job);
+                    step.is_stopped = true;
+                    actions += 1;
+                }
+            }
+        }
+        run
+    }
+
+    /// Accepts the job or array of a step, if there is room. It continues that of an earlier run, if that is still kept.
+    fn start_step(&mut self, run: &JobRecord, planned: &PlannedStep, former: Option<JobId>) -> Result<JobId, Refusal> {
+        let JobSpec { stdin, mut origin, .. } = self.spec(run.id);
+        origin.iter_mut().for_each(|origin| origin.run = Some(run.id));
+        let mut spec = JobSpec { origin, ..planned.spec.clone() };
+        if spec.stdin.is_empty() {
+            spec.set_input(stdin);
+        }
+        let kind = if planned.tasks.is_some() { JobId::array_from_parts } else { JobId::from_parts };
+        let own = self.own_request(run.principal, run.seed, kind);
+        let repeated = former.map(|of| {
+            let again =
+                Repetition { request: &own.request, digest: own.digest, of, spec: spec.clone(), seed: own.seed };
+            self.repeat(again, Placement::ByPlanner)
+        });
+        let accepted = match (repeated, planned.tasks) {
+            (Some(outcome), _) if outcome != Err(Refusal::JobIsUnknown) => outcome,
+            (_, Some(tasks)) => self.accept_range(&own, spec, tasks),
+            (_, None) => self.accept(NewJob::new(&own.request, own.digest, &spec, own.seed), Placement::ByPlanner),
+        };
+        accepted.map(|_| own.request.id)
+    }
+
+    fn stop_step(&mut self, job: JobId) {
+        let reason = Some(RUN_STOPPED.to_owned());
+        match self.live_job(job) {
+            Some(record) => self.call_off(JobRecord { cancel_reason: reason, ..record }, StopCause::Cancel),
+            None => self.cancel_array(job, reason).expect("the ends of steps were noted before"),
+        }
+    }
+
+    fn had_attempt(&self, job: JobId) -> bool {
+        match job.is_array() {
+            true => self.kept_array(job).is_some_and(|array| array.progress.next > array.record.first),
+            false => self.live_job(job).or_else(|| self.ended_job(job)).is_some_and(|record| record.attempts_made > 0),
+        }
+    }
+
+    /// The recorded standard output of the last attempt of an ended job.
+    fn result_of(&self, job: JobId) -> Vec<u8> {
+        let fence = self.ended_job(job).and_then(|record| Some(record.attempts.last()?.placed.fence));
+        fence.and_then(|fence| self.read::<Tails>(&tables::tails(job, fence))).unwrap_or_default().stdout.bytes
+    }
+}
+
+impl JobSpec {
+    /// Sets its standard input. A function gets JSON even if there is no input.
+    pub(super) fn set_input(&mut self, input: Vec<u8>) {
+        self.stdin = if input.is_empty() && self.demand.calls_function() { b"null".to_vec() } else { input };
+    }
+}

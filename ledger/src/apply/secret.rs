@@ -1,0 +1,125 @@
+//! Sets and removes secrets, and keeps them readable when the CA is rotated. Never sees a value.
+
+use crate::{
+    apply::{
+        Outcome,
+        request::{self, Seen},
+        transaction::Transaction,
+    },
+    codec,
+    command::Request,
+    ids::RootId,
+    ledger::Records,
+    limits::{SEALED_KEY_BYTES_MAX, SEALED_SECRET_BYTES_MAX, SECRETS_MAX},
+    reply::{Refusal, Reply},
+    secret::{FormerKey, KeyringRecord, Sealed, SecretCommand, SecretOutcome, SecretRecord, SecretRefusal},
+    spec::check::{self, len},
+    tables::{self, KEYRING},
+    trust::RootState,
+};
+
+impl<R: Records> Transaction<'_, R> {
+    pub(crate) fn dispatch_secret(&mut self, command: SecretCommand) -> Outcome {
+        check(&command)?;
+        match command {
+            SecretCommand::Set { request, name, value, fingerprint } => {
+                self.set_secret(&request, name, value, fingerprint)
+            }
+            SecretCommand::Remove { request, name } => self.remove_secret(&request, &name),
+            SecretCommand::HandOverKeys(keys) => self.hand_over_keys(keys),
+        }
+    }
+
+    /// Refuses to activate a root that could not open the secrets.
+    pub(crate) fn check_keys_are_handed_over(&self, staged: RootId) -> Result<(), Refusal> {
+        let keyring = self.keyring();
+        match keyring.secrets == 0 || keyring.key(self.active_root()?, staged).is_some() {
+            true => Ok(()),
+            false => Err(Refusal::Secret(SecretRefusal::KeysAreMissing)),
+        }
+    }
+
+    fn set_secret(&mut self, request: &Request, name: String, value: Sealed, fingerprint: [u8; 16]) -> Outcome {
+        let digest = request::digest("set secret", &codec::encode(&(&name, fingerprint)));
+        if let Seen::Before(reply) = self.admit(request, &digest)? {
+            return Ok(reply);
+        }
+        if value.root != self.active_root()? {
+            return Err(Refusal::Secret(SecretRefusal::RootIsStale));
+        }
+        let key = tables::secret(&name);
+        let known: Option<SecretRecord> = self.read(&key);
+        if known.is_none() {
+            let mut keyring = self.keyring();
+            if keyring.secrets >= SECRETS_MAX {
+                return Err(Refusal::Secret(SecretRefusal::AreExhausted));
+            }
+            keyring.secrets += 1;
+            self.put(KEYRING.to_vec(), keyring);
+        }
+        let version = known.map_or(1, |known| known.version + 1);
+        self.put(key, SecretRecord { name, value, version, at: self.now(), by: request.principal });
+        let reply = Reply::Secret(SecretOutcome::Changed { version });
+        self.remember(request, digest, &reply);
+        Ok(reply)
+    }
+
+    fn remove_secret(&mut self, request: &Request, name: &str) -> Outcome {
+        let digest = request::digest("remove secret", name.as_bytes());
+        if let Seen::Before(reply) = self.admit(request, &digest)? {
+            return Ok(reply);
+        }
+        let key = tables::secret(name);
+        let known: SecretRecord = self.read(&key).ok_or(Refusal::Secret(SecretRefusal::IsUnknown))?;
+        let mut keyring = self.keyring();
+        keyring.secrets -= 1;
+        self.put(KEYRING.to_vec(), keyring);
+        self.delete(key);
+        let reply = Reply::Secret(SecretOutcome::Changed { version: known.version });
+        self.remember(request, digest, &reply);
+        Ok(reply)
+    }
+
+    fn hand_over_keys(&mut self, keys: Vec<FormerKey>) -> Outcome {
+        let active = self.active_root()?;
+        let is_for_staged = |former: &FormerKey| {
+            self.hot().trust.root(former.key.root).is_some_and(|root| matches!(root.state, RootState::Staged { .. }))
+        };
+        if !keys.iter().all(is_for_staged) || !keys.iter().any(|former| former.of == active) {
+            return Err(Refusal::Secret(SecretRefusal::RootIsStale));
+        }
+        let mut keyring = self.keyring();
+        // The active root keeps its keys, because the rotation can still be aborted.
+        keyring.keys.retain(|former| former.key.root == active);
+        keyring.keys.extend(keys);
+        self.put(KEYRING.to_vec(), keyring);
+        Ok(Reply::Secret(SecretOutcome::KeysHandedOver))
+    }
+
+    fn keyring(&self) -> KeyringRecord {
+        self.read(&KEYRING).unwrap_or_default()
+    }
+
+    fn active_root(&self) -> Result<RootId, Refusal> {
+        self.hot().trust.active().map(|root| root.root.id).ok_or(Refusal::ClusterIsUnfounded)
+    }
+}
+
+/// The checks that need no state.
+pub(crate) fn check(command: &SecretCommand) -> Result<(), Refusal> {
+    match command {
+        SecretCommand::Set { value, .. } if value.bytes.len() > SEALED_SECRET_BYTES_MAX => {
+            Err(Refusal::CommandIsTooLarge)
+        }
+        SecretCommand::Set { request, name, .. } | SecretCommand::Remove { request, name } => {
+            request::check_key(request)?;
+            check::name(name).map_err(Refusal::SpecIsInvalid)
+        }
+        SecretCommand::HandOverKeys(keys) => {
+            // At most one for each secret, and that of the active root.
+            let fits = len(keys.len()) <= u64::from(SECRETS_MAX) + 1
+                && keys.iter().all(|former| former.key.bytes.len() <= SEALED_KEY_BYTES_MAX);
+            if fits { Ok(()) } else { Err(Refusal::CommandIsTooLarge) }
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! Starts runs of definitions: by hand, for due times, for deliveries of webhooks, and for events.
+//!
+//! I12: each due time, delivery and reader of an event gets one run, or a note that says why not.
+
+use std::{iter::successors, mem::take};
+
+use quorla_api::EventRun;
+
+use crate::{
+    apply::{
+        Outcome,
+        definition::DONE,
+        job::check_kind,
+        request::{self, Digest, Seen},
+        run::NewRun,
+        transaction::Transaction,
+    },
+    codec,
+    command::{Delivery, Due, Publish, Request},
+    defect::Defect,
+    definition::{
+        Cause, ClusterEvent, ClusterEventPage, DefinitionOutcome, DefinitionRecord, DefinitionRefusal, EventPublished,
+        Noted, Origin, SkipReason, Template, Trigger, VersionRecord,
+    },
+    ids::JobId,
+    ledger::Records,
+    limits::{DELIVERY_WINDOW, RUNS_STARTED_MAX},
+    record::JobState,
+    reply::{Refusal, Reply},
+    run::RunProgress,
+    spec::JobSpec,
+    tables,
+    units::Millis,
+};
+
+impl<R: Records> Transaction<'_, R> {
+    pub(super) fn start_by_hand(
+        &mut self,
+        request: &Request,
+        name: &str,
+        input: Option<Vec<u8>>,
+        seed: u64,
+    ) -> Outcome {
+        check_kind(request.id.is_plain())?;
+        let digest = request::digest("run", &codec::encode(&(name, &input)));
+        if let Seen::Before(reply) = self.admit(request, &digest)? {
+            return Ok(reply);
+        }
+        let run = self.new_run(&self.definition(name)?, Cause::Manual, input);
+        self.accept_run(request, digest, NewRun { submitter: request.principal, ..run }, seed)
+    }
+
+    pub(super) fn fire_schedule(&mut self, due: &Due, seed: u64) {
+        let Ok(mut record) = self.definition(&due.name) else { return };
+        // I12: of two leaders that propose the same due time, only the first finds it in the record (R56).
+        let matches = record.next_due == Some(due.due) || self.hot().defect.is(Defect::DueTimeUnchecked);
+        let last = due.run.max(due.last_missed).filter(|last| (due.due..=self.now()).contains(last));
+        let advances = last.is_some_and(|last| due.next.is_none_or(|next| next > last));
+        if !matches || !advances || record.version != due.version {
+            return;
+        }
+        if let Some(last_missed) = due.last_missed {
+            self.note_skipped(&mut record, due.due, last_missed, SkipReason::Missed);
+        }
+        if let Some(at) = due.run {
+            match self.start_scheduled(&record, at, seed) {
+                Ok(job) => record.last_scheduled = Some(job),
+                Err(reason) => self.note_skipped(&mut record, at, at, reason),
+            }
+        }
+        self.save_definition(&DefinitionRecord { last_due: last, next_due: due.next, ..record });
+    }
+
+    pub(super) fn deliver(&mut self, delivery: Delivery) -> Outcome {
+        let Delivery { name, id, event, input, seed } = delivery;
+        let record = self.definition(&name)?;
+        if !matches!(record.on, Some(Trigger::Hook(_))) {
+            return Err(DefinitionRefusal::IsUnknown.into());
+        }
+        let digest = id.as_ref().map(|id| request::digest(&name, id.as_bytes()));
+        let digest = digest.filter(|_| !self.hot().defect.is(Defect::DeliveryForgotten));
+        if let Some(job) = digest.and_then(|digest| self.read(&tables::delivery(&digest))) {
+            return Ok(Reply::Submitted { job });
+        }
+        if record.paused.is_some() {
+            return Err(DefinitionRefusal::IsPaused.into());
+        }
+        let job = self.start(self.new_run(&record, Cause::Hook { delivery: id, event }, Some(input)), seed)?;
+        if let Some(digest) = digest {
+            self.put(tables::delivery(&digest), job);
+            self.put_key(tables::delivered_at(self.now(), &digest));
+        }
+        Ok(Reply::Submitted { job })
+    }
+
+    pub(super) fn expire_deliveries(&mut self, deliveries: &[(Millis, Digest)]) -> Outcome {
+        let is_old = |(at, digest): &(Millis, Digest)| {
+            at.after(DELIVERY_WINDOW) < self.now() && self.exists(&tables::delivered_at(*at, digest))
+        };
+        if !deliveries.iter().all(is_old) {
+            return Err(Refusal::ExpiryIsStale);
+        }
+        for (at, digest) in deliveries {
+            self.delete(tables::delivery(digest));
+            self.delete(tables::delivered_at(*at, digest));
+        }
+        Ok(Reply::Expired { records: u32::try_from(deliveries.len()).expect("the command was checked") })
+    }
+
+    /// Starts a run of every reader. If one has no room, none is started, and the publisher can try again.
+    pub(super) fn publish(&mut self, publish: &Publish) -> Outcome {
+        let Publish { request, event, input, from, seed } = publish;
+        let digest = request::digest("publish", &codec::encode(&(event, input)));
+        if let Seen::Before(reply) = self.admit(request, &digest)? {
+            return Ok(reply);
+        }
+        let own = from.and_then(|job| self.origin_above(job)).map(|origin| origin.definition);
+        let readers = self.readers(event).into_iter().filter(|reader| Some(&reader.name) != own.as_ref());
+        let (paused, active): (Vec<_>, Vec<_>) = readers.partition(|reader| reader.paused.is_some());
+        let input = Some(input).filter(|input| !input.is_empty());
+        let new_run = |reader| self.new_run(reader, Cause::Event(event.clone()), input.cloned());
+        let runs: Vec<NewRun> = active.iter().map(new_run).collect();
+        self.check_room_for_all(
+            &runs.iter().map(|run| &run.spec).collect::<Vec<_>>(),
+            runs.iter().map(NewRun::bytes).sum(),
+        )?;
+
+        let mut published = EventPublished { runs: Vec::new(), paused: Vec::new() };
+        for (reader, run) in active.into_iter().zip(runs) {
+            let job_id = self.start(run, *seed).expect("there is room for all");
+            published.runs.push(EventRun { definition: reader.name, job_id });
+        }
+        for reader in paused {
+            published.paused.push(reader.name.clone());
+            self.note_dropped(reader, SkipReason::Paused);
+        }
+        let reply = Reply::Definition(DefinitionOutcome::Published(Box::new(published)));
+        self.remember(request, digest, &reply);
+        Ok(reply)
+    }
+
+    /// Raises `quorla.job.failed`, if this job or array has failed and is no step of a run.
+    pub(super) fn raise_if_failed(&mut self, job: JobId, end: &JobState) {
+        let state = match end {
+            JobState::Failed { .. } => "failed",
+            JobState::DeadlineExceeded { .. } => "deadline_exceeded",
+            _ => return,
+        };
+        if !self.is_read(ClusterEvent::JobFailed) {
+            return;
+        }
+        let JobSpec { name, queue, origin, .. } = self.spec(job);
+        // R58: two readers that fail would otherwise start each other for ever.
+        let handles_failure = Cause::Event(ClusterEvent::JobFailed.as_str().to_owned());
+        if origin.as_ref().is_some_and(|origin| origin.run.is_some() || origin.cause == handles_failure) {
+            return;
+        }
+        // Names have no characters that JSON escapes.
+        let definition = origin.map_or_else(|| "null".to_owned(), |origin| format!("\"{}\"", origin.definition));
+        let input = format!(
+            r#"{{"job":"{job}","name":"{name}","queue":"{queue}","state":"{state}","definition":{definition}}}"#
+        );
+        self.cluster_events.push((ClusterEvent::JobFailed, input));
+    }
+
+    /// Raises `quorla.node.lost`.
+    pub(super) fn raise_node_lost(&mut self, name: &str) {
+        if self.is_read(ClusterEvent::NodeLost) {
+            self.cluster_events.push((ClusterEvent::NodeLost, format!(r#"{{"node":"{name}"}}"#)));
+        }
+    }
+
+    /// Stores the events that this command has raised, in one record however many they are (R29).
+    pub(super) fn save_cluster_events(&mut self) {
+        if self.cluster_events.is_empty() {
+            return;
+        }
+        let pages = &mut self.hot_mut().definitions.event_pages;
+        let number = pages.last().map_or(0, |last| last + 1);
+        pages.insert(number);
+        let events = take(&mut self.cluster_events);
+        self.put(tables::cluster_events(number), ClusterEventPage { number, events });
+    }
+
+    pub(super) fn deliver_cluster_events(&mut self) -> Outcome {
+        let mut room = RUNS_STARTED_MAX;
+        while let Some(&number) = self.hot().definitions.event_pages.first() {
+            let key = tables::cluster_events(number);
+            let mut page: ClusterEventPage = self.read(&key).expect("R5: a page in memory has a record");
+            let (event, input) = page.events.remove(0);
+            let readers = self.readers(event.as_str());
+            let Some(left) = room.checked_sub(readers.len().max(1)) else { break };
+            room = left;
+            for reader in readers {
+                let run = self.new_run(&reader, Cause::Event(event.as_str().to_owned()), Some(input.clone().into()));
+                if reader.paused.is_some() {
+                    self.note_dropped(reader, SkipReason::Paused);
+                } else if self.start(run, number).is_err() {
+                    self.note_dropped(reader, SkipReason::ClusterIsFull);
+                }
+            }
+            if page.events.is_empty() {
+                self.hot_mut().definitions.event_pages.remove(&number);
+                self.delete(key);
+            } else {
+                self.put(key, page);
+            }
+        }
+        Ok(DONE)
+    }
+
+    pub(super) fn note_dropped(&mut self, mut record: DefinitionRecord, reason: SkipReason) {
+        self.note(&mut record, None, Noted::Dropped(reason));
+        self.save_definition(&record);
+    }
+
+    fn note_skipped(&mut self, record: &mut DefinitionRecord, first: Millis, last: Millis, reason: SkipReason) {
+        self.note(record, None, Noted::Skipped { first_due_ms: first.0, last_due_ms: last.0, reason });
+    }
+
+    /// R56: at most one run of a schedule waits.
+    fn start_scheduled(&mut self, record: &DefinitionRecord, due: Millis, seed: u64) -> Result<JobId, SkipReason> {
+        if record.last_scheduled.and_then(|job| self.live_job(job)).is_some_and(|run| !self.is_under_way(&run)) {
+            return Err(SkipReason::RunIsWaiting);
+        }
+        let run = self.new_run(record, Cause::Schedule { due_ms: due.0 }, None);
+        self.start(run, seed).map_err(|_| SkipReason::ClusterIsFull)
+    }
+
+    fn new_run(&self, record: &DefinitionRecord, cause: Cause, input: Option<Vec<u8>>) -> NewRun {
+        let VersionRecord { by, template: Template { mut spec, plan, .. }, .. } = self.current_version(record);
+        let origin = Origin { definition: record.name.clone(), version: record.version, cause, run: None };
+        spec.origin = Some(Box::new(origin));
+        let input = input.unwrap_or_else(|| take(&mut spec.stdin));
+        spec.set_input(input);
+        NewRun { submitter: by, spec, progress: RunProgress::fresh(&plan), plan, retry_of: None }
+    }
+
+    fn start(&mut self, run: NewRun, seed: u64) -> Result<JobId, Refusal> {
+        let own = self.own_request(run.submitter, seed, JobId::from_parts);
+        self.accept_run(&own.request, own.digest, run, own.seed).map(|_| own.request.id)
+    }
+
+    fn is_read(&self, event: ClusterEvent) -> bool {
+        self.hot().definitions.readers(event.as_str()).next().is_some()
+    }
+
+    fn readers(&self, event: &str) -> Vec<DefinitionRecord> {
+        let names = self.hot().definitions.readers(event);
+        names.map(|name| self.definition(name).expect("R5: a reader has a record")).collect()
+    }
+
+    /// The definition that created this job or task, or a job above it.
+    fn origin_above(&self, job: JobId) -> Option<Box<Origin>> {
+        let top = successors(Some(job), |job| Some(self.live_job(*job)?.step_of()?.job)).last()?;
+        self.read::<JobSpec>(&tables::spec(top.of_task().map_or(top, |(array, _)| array)))?.origin
+    }
+}

@@ -1,0 +1,186 @@
+//! Commands about definitions and their runs, and about jobs that are accepted together.
+
+use quorla_api::DefinitionChange;
+use serde::{Deserialize, Serialize};
+
+use super::Request;
+use crate::{
+    definition::{Schedule, SkipReason, Template},
+    ids::JobId,
+    spec::{JobSpec, When},
+    units::Millis,
+};
+
+/// See [`super::Command::Definition`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DefinitionCommand {
+    /// Stores a definition as its newest version, unless it equals the current one.
+    Apply {
+        /// Who asks.
+        request: Request,
+        /// The definition.
+        template: Box<Template>,
+        /// Set if it has a schedule.
+        first_due: Option<FirstDue>,
+    },
+    /// Pauses, resumes, rolls back or removes a definition.
+    Change {
+        /// Who asks.
+        request: Request,
+        /// The definition.
+        name: String,
+        /// The change.
+        change: DefinitionChange,
+        /// Set if it has a schedule afterwards.
+        first_due: Option<FirstDue>,
+    },
+    /// Starts a run by hand.
+    Start {
+        /// Who asks. Its id is the run's.
+        request: Request,
+        /// The definition.
+        name: String,
+        /// The input; none: that of the definition.
+        input: Option<Vec<u8>>,
+        /// Random bits of the proposer.
+        seed: u64,
+    },
+    /// Retries a job from one of its steps, or with another input.
+    Retry(RetryFrom),
+    /// Starts a run of each definition that reads an event (R58).
+    Publish(Publish),
+    /// Starts a run for a request to a webhook, unless the same delivery has started one before (R32).
+    Deliver(Delivery),
+    /// Records that a delivery was refused.
+    NoteDropped {
+        /// The definition.
+        name: String,
+        /// Why.
+        reason: SkipReason,
+    },
+    /// Starts the runs of schedules that are due (R56).
+    FireSchedules {
+        /// At most [`crate::limits::RUNS_STARTED_MAX`]. Those that don't match their records are ignored.
+        dues: Vec<Due>,
+        /// Random bits of the proposer.
+        seed: u64,
+    },
+    /// Starts, stops or skips the next steps of a run, or ends it.
+    AdvanceRun {
+        /// The run.
+        run: JobId,
+    },
+    /// Starts the runs for the oldest events of the cluster that have none yet.
+    DeliverClusterEvents,
+    /// Forgets the ids of old deliveries (R24).
+    ExpireDeliveries {
+        /// Time and digest of each, at most [`crate::limits::EXPIRED_RECORDS_MAX`].
+        deliveries: Vec<(Millis, [u8; 16])>,
+    },
+}
+
+/// The first due time of a schedule from now on, as the proposer has computed it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FirstDue {
+    /// The schedule.
+    pub schedule: Schedule,
+    /// The time; none: all its times have passed.
+    pub at: Option<Millis>,
+}
+
+/// A schedule that is due, and what becomes of its due times up to now.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Due {
+    /// The definition.
+    pub name: String,
+    /// The version in its record.
+    pub version: u32,
+    /// The next due time in its record.
+    pub due: Millis,
+    /// Due times from `due` up to this one were missed.
+    pub last_missed: Option<Millis>,
+    /// The due time that gets a run.
+    pub run: Option<Millis>,
+    /// The due time after those.
+    pub next: Option<Millis>,
+}
+
+/// See [`DefinitionCommand::Retry`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RetryFrom {
+    /// Who asks. Its id is the new job's.
+    pub request: Request,
+    /// The ended job.
+    pub job: JobId,
+    /// A step that starts over in any case, with all that wait for it.
+    pub from: Option<String>,
+    /// Another input.
+    pub input: Option<Vec<u8>>,
+    /// Random bits of the proposer.
+    pub seed: u64,
+}
+
+/// See [`DefinitionCommand::Publish`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Publish {
+    /// Who asks.
+    pub request: Request,
+    /// The name of the event.
+    pub event: String,
+    /// The input of each run.
+    pub input: Vec<u8>,
+    /// The job that publishes it.
+    pub from: Option<JobId>,
+    /// Random bits of the proposer.
+    pub seed: u64,
+}
+
+/// See [`DefinitionCommand::Deliver`]. The proposer has checked its signature.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Delivery {
+    /// The definition.
+    pub name: String,
+    /// The sender's id of the delivery. Without one, each request starts a run.
+    pub id: Option<String>,
+    /// The sender's name for what has happened.
+    pub event: Option<String>,
+    /// The body of the request.
+    #[serde(with = "serde_bytes")]
+    pub input: Vec<u8>,
+    /// Random bits of the proposer.
+    pub seed: u64,
+}
+
+/// See [`super::Command::SubmitGraph`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SubmitGraph {
+    /// Who asks.
+    pub request: Request,
+    /// At most [`crate::limits::GRAPH_JOBS_MAX`].
+    pub jobs: Vec<GraphSpec>,
+    /// Random bits of the proposer.
+    pub seed: u64,
+}
+
+/// One of several jobs that are accepted together.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GraphSpec {
+    /// The job.
+    pub spec: JobSpec,
+    /// The positions of earlier jobs that it waits for, and how each must end.
+    pub after: Vec<(u8, When)>,
+}
+
+impl DefinitionCommand {
+    /// Whether a user asks for more work with it, so that it is refused while disks are full (R22).
+    #[must_use]
+    pub const fn adds_work(&self) -> bool {
+        matches!(self, Self::Apply { .. } | Self::Start { .. } | Self::Retry(_) | Self::Publish(_) | Self::Deliver(_))
+    }
+}
+
+impl From<DefinitionCommand> for super::Command {
+    fn from(command: DefinitionCommand) -> Self {
+        Self::Definition(Box::new(command))
+    }
+}

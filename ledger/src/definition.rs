@@ -1,0 +1,183 @@
+//! Definitions, as they are stored: a small record for what changes, and one for each version, note and run.
+//!
+//! Knows no calendar: the proposer of a command computes due times (R56).
+
+pub use quorla_api::{Cause, ClusterEvent, Definition, EventPublished, Noted, Origin, Schedule, SkipReason, Trigger};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    ids::{JobId, Principal},
+    ledger::Ledger,
+    record::{JobRecord, Pause},
+    run::PlannedStep,
+    spec::JobSpec,
+    units::{Bytes, Millis},
+};
+
+/// The current state of a definition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DefinitionRecord {
+    /// Its name.
+    pub name: String,
+    /// Its current version, counted from 1.
+    pub version: u32,
+    /// What starts that version.
+    pub on: Option<Trigger>,
+    /// Set while its trigger starts no runs.
+    pub paused: Option<Pause>,
+    /// The next due time of its schedule. `None` while it is paused.
+    pub next_due: Option<Millis>,
+    /// The last due time that got a run or was skipped.
+    pub last_due: Option<Millis>,
+    /// The newest run that its schedule has started.
+    pub last_scheduled: Option<JobId>,
+    /// The number of its newest note, counted from 1.
+    pub notes: u64,
+    /// Bytes of the versions that are kept.
+    pub bytes: Bytes,
+}
+
+/// One version of a definition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionRecord {
+    /// When it was applied.
+    pub at: Millis,
+    /// Who applied it. Runs that its trigger starts count as submitted by them.
+    pub by: Principal,
+    /// Its content.
+    pub template: Template,
+}
+
+/// A definition, and the jobs that it stands for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Template {
+    /// As the user wrote it.
+    pub definition: Definition,
+    /// The job of a run. If there are steps, its command never runs.
+    pub spec: JobSpec,
+    /// The steps of a run.
+    pub plan: Vec<PlannedStep>,
+}
+
+/// Something in the history of a definition, other than a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NoteRecord {
+    /// When it happened last.
+    pub at: Millis,
+    /// Who did it, if a user did.
+    pub by: Option<Principal>,
+    /// How often it happened in a row.
+    pub count: u64,
+    /// What happened.
+    pub what: Noted,
+}
+
+/// A run in the history of its definition. It is removed with its job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunRecord {
+    /// Its job.
+    pub job: JobId,
+    /// The newest run that repeats it.
+    pub retried_by: Option<JobId>,
+}
+
+/// Events of the cluster that one command has caused, and that have not started their runs yet (R58).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterEventPage {
+    /// Pages are delivered in the order of their numbers.
+    pub number: u64,
+    /// Each event with the input of its runs, which is JSON.
+    pub events: Vec<(ClusterEvent, String)>,
+}
+
+/// What a command about definitions answers, unless it starts one job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DefinitionOutcome {
+    /// The definition is stored.
+    Applied {
+        /// Its version.
+        version: u32,
+        /// Whether that version is new.
+        changed: bool,
+    },
+    /// The event has started these runs.
+    Published(Box<EventPublished>),
+    /// The command is done.
+    Done,
+}
+
+/// Why a command about definitions changed nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DefinitionRefusal {
+    /// There is no definition with this name.
+    IsUnknown,
+    /// It is paused.
+    IsPaused,
+    /// The command breaks a rule that its proposer should have checked.
+    IsInvalid,
+    /// The definition or run has changed since the proposer read it.
+    HasChanged,
+    /// There is no such version, or it is no longer kept.
+    VersionIsUnknown,
+    /// Too many definitions ([`crate::limits::DEFINITIONS_MAX`], [`crate::limits::DEFINITIONS_BYTES_MAX`]).
+    AreExhausted,
+    /// Too many definitions read this event ([`crate::limits::EVENT_READERS_MAX`]).
+    ReadersAreExhausted,
+    /// The job has no step with this name.
+    StepIsUnknown {
+        /// The steps that it has.
+        steps: Vec<String>,
+    },
+    /// A retry would repeat a step with `restart = never`, and does not say so (R42).
+    StepHasRun {
+        /// That step.
+        step: String,
+    },
+}
+
+impl DefinitionRecord {
+    /// Its schedule, if it has one.
+    #[must_use]
+    pub fn schedule(&self) -> Option<&Schedule> {
+        self.on.as_ref()?.schedule()
+    }
+
+    /// The event that it reads, if any.
+    #[must_use]
+    pub fn event(&self) -> Option<&str> {
+        self.on.as_ref()?.event()
+    }
+}
+
+impl JobRecord {
+    /// The definition that created it.
+    #[must_use]
+    pub fn origin(&self) -> Option<&Origin> {
+        self.extras.as_ref()?.origin.as_deref()
+    }
+
+    /// The definition of which it is a whole run, and not a step.
+    #[must_use]
+    pub fn definition(&self) -> Option<&str> {
+        self.origin().filter(|origin| origin.run.is_none()).map(|origin| origin.definition.as_str())
+    }
+
+    /// The job or run of which it is a step.
+    #[must_use]
+    pub fn parent(&self) -> Option<JobId> {
+        self.step_of().map(|of| of.job).or_else(|| self.origin()?.run)
+    }
+}
+
+impl Ledger {
+    /// The next due time and the name of each definition that has one, the earliest first.
+    pub fn due_schedules(&self) -> impl Iterator<Item = (Millis, &str)> {
+        self.hot.definitions.dues()
+    }
+
+    /// How many pages of the cluster's events have not started their runs yet.
+    #[must_use]
+    pub fn cluster_event_pages(&self) -> usize {
+        self.hot.definitions.event_pages.len()
+    }
+}

@@ -1,0 +1,67 @@
+//! What the leader must find without a scan: due schedules, readers of events, and runs to advance.
+//!
+//! All of it follows from the records (R5). A schedule takes its name and one time here; its jobs stay on disk.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{definition::DefinitionRecord, ids::JobId, units::Millis};
+
+/// See the module.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Definitions {
+    pub(crate) count: usize,
+    /// Bytes of all versions that are kept.
+    pub(crate) bytes: u64,
+    /// The numbers of the pages of the cluster's events.
+    pub(crate) event_pages: BTreeSet<u64>,
+    dues: BTreeSet<(Millis, Box<str>)>,
+    /// An event, and a definition that reads it.
+    readers: BTreeSet<(String, String)>,
+    advances: BTreeSet<(Millis, JobId)>,
+    advance_at: BTreeMap<JobId, Millis>,
+}
+
+impl Definitions {
+    pub(crate) fn put(&mut self, record: &DefinitionRecord) {
+        self.count += 1;
+        self.bytes += record.bytes.0;
+        self.dues.extend(record.next_due.map(|due| (due, record.name.as_str().into())));
+        self.readers.extend(record.event().map(|event| (event.to_owned(), record.name.clone())));
+    }
+
+    pub(crate) fn remove(&mut self, record: &DefinitionRecord) {
+        self.count -= 1;
+        self.bytes -= record.bytes.0;
+        if let Some(due) = record.next_due {
+            self.dues.remove(&(due, record.name.as_str().into()));
+        }
+        if let Some(event) = record.event() {
+            self.readers.remove(&(event.to_owned(), record.name.clone()));
+        }
+    }
+
+    pub(crate) fn dues(&self) -> impl Iterator<Item = (Millis, &str)> {
+        self.dues.iter().map(|(due, name)| (*due, &**name))
+    }
+
+    /// The definitions that read an event, paused ones included.
+    pub(crate) fn readers(&self, event: &str) -> impl Iterator<Item = &str> {
+        let from = self.readers.range((event.to_owned(), String::new())..);
+        from.take_while(move |(read, _)| read == event).map(|(_, name)| name.as_str())
+    }
+
+    pub(super) fn put_run(&mut self, run: JobId, advance_at: Millis) {
+        self.advances.insert((advance_at, run));
+        self.advance_at.insert(run, advance_at);
+    }
+
+    pub(super) fn remove_run(&mut self, run: JobId) {
+        if let Some(at) = self.advance_at.remove(&run) {
+            self.advances.remove(&(at, run));
+        }
+    }
+
+    pub(crate) fn due_runs(&self, now: Millis) -> impl Iterator<Item = JobId> {
+        self.advances.iter().take_while(move |(at, _)| *at <= now).map(|(_, run)| *run)
+    }
+}

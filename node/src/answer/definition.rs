@@ -1,0 +1,191 @@
+//! Applies and changes definitions, starts their runs, and publishes events.
+//!
+//! The first due time of a schedule is computed here, because the ledger knows no calendar (R56).
+
+pub(super) mod http;
+pub(super) mod refuse;
+pub(super) mod run;
+mod template;
+mod view;
+
+use quorla_actors::calendar::Calendar;
+use quorla_client::{
+    ApplyDefinition, ChangeDefinition, ClusterEvent, DefinitionApplied, DefinitionChange, DefinitionReply,
+    DefinitionRequest, ErrorBody, ErrorCode, JobId, Payload, PublishEvent, ReadLevel, Reply, RetryRun, Schedule,
+    StartRun, Trigger, check_short_name, limits::EVENT_BYTES_MAX,
+};
+use quorla_ledger::{
+    check_stateless,
+    command::{self, Command, DefinitionCommand, FirstDue, Publish, RetryFrom},
+    definition::{DefinitionOutcome, DefinitionRefusal},
+    ids::Principal,
+    reply::{self, Refusal},
+    units::Millis,
+};
+
+use crate::{
+    answer::{
+        Dispatch,
+        job::submit::{seed, submitted},
+        reading::Reading,
+        refuse::{bounded, refused, unexpected},
+    },
+    endpoint::Shown,
+    front::Caller,
+};
+
+type Told<T = DefinitionReply> = Result<T, ErrorBody>;
+
+impl Dispatch {
+    pub(super) async fn answer_definition(&self, caller: &Caller, request: DefinitionRequest) -> Told<(u64, Reply)> {
+        let (attempt, principal) = (request.operation().attempt, caller.principal);
+        let reply = match request {
+            DefinitionRequest::Apply(asked) => self.apply_definition(attempt, principal, *asked).await,
+            DefinitionRequest::Change(asked) => self.change_definition(attempt, principal, asked).await,
+            DefinitionRequest::List { after, read } => self.list_definitions(attempt, after, read).await,
+            DefinitionRequest::Info { name, version, read } => {
+                self.definition_info(attempt, &name, version, read).await
+            }
+            DefinitionRequest::History { name, before, read } => {
+                self.definition_history(attempt, name, before, read).await
+            }
+            DefinitionRequest::Next { name, count, read } => self.due_times(attempt, &name, count, read).await,
+            DefinitionRequest::Run(asked) => self.start_run(attempt, principal, asked).await,
+            DefinitionRequest::Retry(asked) => self.retry_run(attempt, principal, asked).await,
+            DefinitionRequest::Publish(asked) => self.publish(attempt, caller, asked).await,
+        };
+        Ok((self.applied_index(), Reply::Definition(reply?)))
+    }
+
+    async fn apply_definition(&self, attempt: &str, principal: Principal, asked: ApplyDefinition) -> Told {
+        let ApplyDefinition { request_id, definition, dry_run, idempotency_key: key } = asked;
+        definition.check().map_err(|fault| refuse::mistake(attempt, &definition, fault))?;
+        let (name, reading) = (&definition.name, self.read(attempt, ReadLevel::Linearizable).await?);
+        let record = reading.definition(name)?.unwrap_or_default();
+        let previous = reading.definition_version(name, record.version)?.map(|kept| kept.template.definition);
+        let first_due = self.first_due(attempt, definition.on.as_ref())?;
+        let next_due = match record.on == definition.on || record.paused.is_some() {
+            true => record.next_due,
+            false => first_due.as_ref().and_then(|first| first.at),
+        };
+        let warnings = self.definition_warnings(&reading, &definition, record.paused.is_some(), next_due)?;
+        drop(reading);
+
+        let request = command::Request { principal, id: request_id.into(), key };
+        let template = Box::new(template::template(&definition));
+        let command = Command::from(DefinitionCommand::Apply { request, template, first_due });
+        let (version, changed) = if dry_run {
+            check_stateless(&command).map_err(|refusal| refused(attempt, &refusal))?;
+            let changed = previous.as_ref() != Some(&definition);
+            (record.version.saturating_add(changed.into()), changed)
+        } else {
+            match self.change_named(attempt, name, command).await? {
+                reply::Reply::Definition(DefinitionOutcome::Applied { version, changed }) => (version, changed),
+                _ => return Err(unexpected(attempt)),
+            }
+        };
+        let previous = previous.filter(|_| version > record.version);
+        let (name, next_due_ms) = (definition.name, next_due.map(|due| due.0));
+        Ok(DefinitionReply::Applied(Box::new(DefinitionApplied {
+            name,
+            version,
+            changed,
+            previous,
+            next_due_ms,
+            warnings,
+        })))
+    }
+
+    async fn change_definition(&self, attempt: &str, principal: Principal, asked: ChangeDefinition) -> Told {
+        let ChangeDefinition { request_id, name, change, idempotency_key: key } = asked;
+        refuse::check_name(attempt, &name)?;
+        let on = trigger_after(&self.read(attempt, ReadLevel::Linearizable).await?, &name, &change)?;
+        let first_due = self.first_due(attempt, on.as_ref())?;
+        let request = command::Request { principal, id: request_id.into(), key };
+        let command = DefinitionCommand::Change { request, name: name.clone(), change, first_due };
+        self.change_named(attempt, &name, command.into()).await?;
+        let reading = self.read(attempt, ReadLevel::Stale).await?;
+        let summary = reading.definition(&name)?.map(|record| self.definition_summary(&reading, record)).transpose()?;
+        Ok(DefinitionReply::Changed(summary.map(Box::new)))
+    }
+
+    async fn start_run(&self, attempt: &str, principal: Principal, asked: StartRun) -> Told {
+        let StartRun { job_id, name, input, idempotency_key: key } = asked;
+        refuse::check_name(attempt, &name)?;
+        let (request, input) = (command::Request { principal, id: job_id, key }, input.map(Payload::into_bytes));
+        let command = DefinitionCommand::Start { request, name: name.clone(), input, seed: seed() };
+        let reply = self.change_named(attempt, &name, command.into()).await?;
+        submitted(attempt, job_id, reply).map(DefinitionReply::Started)
+    }
+
+    async fn retry_run(&self, attempt: &str, principal: Principal, asked: RetryRun) -> Told {
+        let RetryRun { job_id, of: job, from, input, idempotency_key: key } = asked;
+        let (request, input) = (command::Request { principal, id: job_id, key }, input.map(Payload::into_bytes));
+        let command = DefinitionCommand::Retry(RetryFrom { request, job, from, input, seed: seed() });
+        let led = self.term_led();
+        let reply = self.change(attempt, &command.into()).await?;
+        self.applied_since(led).await;
+        submitted(attempt, job_id, reply).map(DefinitionReply::Started)
+    }
+
+    async fn publish(&self, attempt: &str, caller: &Caller, asked: PublishEvent) -> Told {
+        let PublishEvent { request_id, event, input, from, idempotency_key: key } = asked;
+        check_short_name("an event", &event)?;
+        if event.starts_with(ClusterEvent::PREFIX) {
+            let message = format!("{attempt}: names that begin with `{}` are the cluster's own", ClusterEvent::PREFIX);
+            return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint("Choose another name."));
+        }
+        let input = input.into_bytes();
+        bounded(attempt, &[("size of its input in bytes", input.len(), EVENT_BYTES_MAX)])
+            .map_err(|error| error.hint("Store the data elsewhere, and publish where it is."))?;
+        let request = command::Request { principal: caller.principal, id: request_id.into(), key };
+        let publish = Publish { request, event, input, from: from.or_else(|| job_of(caller)), seed: seed() };
+        let led = self.term_led();
+        let reply = self.change(attempt, &DefinitionCommand::Publish(publish).into()).await?;
+        self.applied_since(led).await;
+        match reply {
+            reply::Reply::Definition(DefinitionOutcome::Published(runs)) => Ok(DefinitionReply::Published(*runs)),
+            _ => Err(unexpected(attempt)),
+        }
+    }
+
+    /// Proposes a command about the definition with this name, and returns when this node has applied it.
+    async fn change_named(&self, attempt: &str, name: &str, command: Command) -> Told<reply::Reply> {
+        let led = self.term_led();
+        match self.propose(attempt, &command).await? {
+            reply::Reply::Refused(Refusal::Definition(DefinitionRefusal::IsUnknown)) => {
+                Err(refuse::unknown(attempt, name))
+            }
+            reply::Reply::Refused(refusal) => Err(refused(attempt, &refusal)),
+            reply => self.seen_since(attempt, led).await.map(|_| reply),
+        }
+    }
+
+    fn first_due(&self, attempt: &str, on: Option<&Trigger>) -> Told<Option<FirstDue>> {
+        let Some(schedule) = on.and_then(Trigger::schedule) else { return Ok(None) };
+        let at = calendar(attempt, schedule)?.next_after(self.consensus.ledger_time().0).map(Millis);
+        Ok(Some(FirstDue { schedule: schedule.clone(), at }))
+    }
+}
+
+/// The trigger that a change puts into effect. The ledger refuses the change if there is no such definition or version.
+fn trigger_after(reading: &Reading, name: &str, change: &DefinitionChange) -> Told<Option<Trigger>> {
+    let Some(record) = reading.definition(name)? else { return Ok(None) };
+    Ok(match change {
+        DefinitionChange::Resume => record.on,
+        DefinitionChange::Rollback { to } => {
+            let version = reading.definition_version(name, to.unwrap_or(record.version - 1))?;
+            version.and_then(|version| version.template.definition.on)
+        }
+        DefinitionChange::Pause { .. } | DefinitionChange::Remove => None,
+    })
+}
+
+fn calendar(attempt: &str, schedule: &Schedule) -> Told<Calendar> {
+    Calendar::new(schedule).map_err(|error| ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {error}")))
+}
+
+/// The job whose token the caller has shown.
+fn job_of(caller: &Caller) -> Option<JobId> {
+    if let Shown::Job(requester) = &caller.peer.shown { Some(requester.job) } else { None }
+}

@@ -1,0 +1,254 @@
+//! Definitions, runs and published events over HTTP.
+
+use quorla_client::{
+    ApplyDefinition, ChangeDefinition, Definition, DefinitionApplied, DefinitionChange, DefinitionHistory,
+    DefinitionPage, DefinitionReply, DefinitionRequest, DefinitionSummary, DefinitionView, DueTimes, ErrorBody,
+    ErrorCode, EventPublished, JobId, JobRequest, Payload, PublishEvent, ReadLevel, Reply, Request, RetryRun, StartRun,
+    Submitted,
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, de::IgnoredAny};
+use serde_json::json;
+
+use crate::{
+    answer::{
+        job::http::{
+            job_at::JobAt,
+            submit::{Accepted, submit_one},
+        },
+        worker::http::functions::Called,
+    },
+    http::{
+        asked::{Asked, ask},
+        document::Operation,
+        input::{Json, Key, Maybe, Named, Query, Reason, Received, json_body, read_json},
+        live::Form,
+        output::{Done, Found},
+        problem::Problem,
+        route::{Answer, DELETE, GET, Input, POST, Route},
+    },
+};
+
+const READ: ReadLevel = ReadLevel::Linearizable;
+const DUE_TIMES_DEFAULT: u32 = 10;
+
+/// Asks about definitions, and takes the one kind of reply that fits.
+macro_rules! ask_for {
+    ($asked:expr, $request:expr, $reply:ident) => {
+        match ask!($asked, Request::Definition($request), Reply::Definition) {
+            DefinitionReply::$reply(told) => Ok(told),
+            _ => Err(Problem::unexpected()),
+        }
+    };
+}
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::new(POST, "/v1/definitions", "apply_definition", "Create a definition, or a new version of it", apply)
+            .tried_with(r#"{"name": "hello", "on": {"event": "orders"}, "job": {"command": ["cat"]}}"#),
+        Route::new(GET, "/v1/definitions", "list_definitions", "List definitions, a page at a time", list),
+        Route::new(GET, "/v1/definitions/{name}", "get_definition", "Read a definition", show),
+        Route::new(DELETE, "/v1/definitions/{name}", "remove_definition", "Remove it; its runs continue", remove),
+        Route::new(GET, "/v1/definitions/{name}/history", "get_definition_history", "List its runs", history),
+        Route::new(GET, "/v1/definitions/{name}/next", "list_due_times", "List its next due times", next),
+        Route::new(POST, "/v1/definitions/{name}/pause", "pause_definition", "Turn its trigger off", pause),
+        Route::new(POST, "/v1/definitions/{name}/resume", "resume_definition", "Turn its trigger on again", resume),
+        Route::new(POST, "/v1/definitions/{name}/rollback", "roll_back_definition", "Restore a version", rollback),
+        Route::new(POST, "/v1/runs/{name}", "start_run", "Start a definition, or else a function", start)
+            .tried_with(r#"{"goal": "clean up"}"#),
+        Route::new(POST, "/v1/jobs/{id}/rerun", "rerun_job", "Retry from a step, or with another input", rerun),
+        Route::new(POST, "/v1/events/{name}", "publish_event", "Start the definitions that read an event", publish)
+            .tried_with(r#"{"order": 17}"#),
+    ]
+}
+
+/// Whether anything is changed.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ApplyQuery {
+    /// Only check it, and say what would change.
+    dry_run: Option<bool>,
+}
+
+async fn apply(
+    asked: Asked,
+    (Query(how), Key(idempotency_key), Json(definition)): (Query<ApplyQuery>, Key, Json<Definition>),
+) -> Answer<Found<Box<DefinitionApplied>>> {
+    let (request_id, dry_run) = (asked.front().draw_request(), how.dry_run.unwrap_or(false));
+    let apply = ApplyDefinition { request_id, definition, dry_run, idempotency_key };
+    ask_for!(asked, DefinitionRequest::Apply(Box::new(apply)), Applied).map(Found)
+}
+
+/// Which definitions.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PageQuery {
+    /// `next` of the page before.
+    after: Option<String>,
+}
+
+async fn list(asked: Asked, Query(page): Query<PageQuery>) -> Answer<Found<DefinitionPage>> {
+    ask_for!(asked, DefinitionRequest::List { after: page.after, read: READ }, List).map(Found)
+}
+
+/// Which version.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct VersionQuery {
+    /// Its number. Default: the current one.
+    version: Option<u32>,
+}
+
+async fn show(
+    asked: Asked,
+    (Named(name), Query(which)): (Named, Query<VersionQuery>),
+) -> Answer<Found<Box<DefinitionView>>> {
+    ask_for!(asked, DefinitionRequest::Info { name, version: which.version, read: READ }, Info).map(Found)
+}
+
+/// Which runs.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct HistoryQuery {
+    /// `next` of the page before.
+    before: Option<JobId>,
+}
+
+async fn history(
+    asked: Asked,
+    (Named(name), Query(page)): (Named, Query<HistoryQuery>),
+) -> Answer<Found<DefinitionHistory>> {
+    ask_for!(asked, DefinitionRequest::History { name, before: page.before, read: READ }, History).map(Found)
+}
+
+/// How many due times.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CountQuery {
+    /// At most 1,000. Default: 10.
+    count: Option<u32>,
+}
+
+async fn next(asked: Asked, (Named(name), Query(query)): (Named, Query<CountQuery>)) -> Answer<Found<DueTimes>> {
+    let count = query.count.unwrap_or(DUE_TIMES_DEFAULT);
+    ask_for!(asked, DefinitionRequest::Next { name, count, read: READ }, Next).map(Found)
+}
+
+/// The definition after a change; none if it has been removed.
+type Changed = Answer<Found<Option<Box<DefinitionSummary>>>>;
+
+async fn change(asked: &Asked, Named(name): Named, Key(idempotency_key): Key, change: DefinitionChange) -> Changed {
+    let change = ChangeDefinition { request_id: asked.front().draw_request(), name, change, idempotency_key };
+    ask_for!(asked, DefinitionRequest::Change(change), Changed).map(Found)
+}
+
+async fn pause(asked: Asked, (name, key, Maybe(Reason { reason })): (Named, Key, Maybe<Reason>)) -> Changed {
+    change(&asked, name, key, DefinitionChange::Pause { reason }).await
+}
+
+async fn resume(asked: Asked, (name, key): (Named, Key)) -> Changed {
+    change(&asked, name, key, DefinitionChange::Resume).await
+}
+
+/// The version to restore.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Rollback {
+    /// Its number. Default: the one before the current one.
+    to: Option<u32>,
+}
+
+async fn rollback(asked: Asked, (name, key, Maybe(Rollback { to })): (Named, Key, Maybe<Rollback>)) -> Changed {
+    change(&asked, name, key, DefinitionChange::Rollback { to }).await
+}
+
+async fn remove(asked: Asked, (name, key): (Named, Key)) -> Answer<Done> {
+    change(&asked, name, key, DefinitionChange::Remove).await.map(|_| Done)
+}
+
+/// Any JSON as it was written, or no body.
+struct RunInput(Option<Payload>);
+
+impl Input for RunInput {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.takes(Form::Json.media_type(), json!({ "description": "The input of the run." }), false);
+    }
+
+    async fn read(asked: &Asked, received: &mut Received) -> Answer<Self> {
+        let body = json_body(asked, received).await?;
+        if body.is_empty() {
+            return Ok(Self(None));
+        }
+        read_json::<IgnoredAny>(&body)?;
+        Ok(Self(Some(quorla_client::text::without_mark(&body).into())))
+    }
+}
+
+/// When to answer.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct WaitQuery {
+    /// Answer with the job once it has ended, or after so many milliseconds; 30,000 at the most.
+    wait_ms: Option<u64>,
+}
+
+async fn start(
+    asked: Asked,
+    (Named(name), Query(how), Key(idempotency_key), RunInput(input)): (Named, Query<WaitQuery>, Key, RunInput),
+) -> Answer<Called> {
+    let run = StartRun { job_id: asked.front().draw_job(), name, input, idempotency_key };
+    let submitted = match asked.ask(Request::Definition(DefinitionRequest::Run(run.clone()))).await {
+        Ok(Reply::Definition(DefinitionReply::Started(submitted))) => submitted,
+        Ok(_) => return Err(Problem::unexpected()),
+        Err(problem) if problem.has_code(ErrorCode::NotFound) => call_offered(&asked, run).await?,
+        Err(problem) => return Err(problem),
+    };
+    Ok(Called::after(&asked, submitted, how.wait_ms).await)
+}
+
+/// Calls a function only if a worker offers it: the misspelt name of a definition must not become a job that waits for ever.
+async fn call_offered(asked: &Asked, StartRun { name, input, idempotency_key, .. }: StartRun) -> Answer<Submitted> {
+    let workers = ask!(asked, Request::Workers(READ), Reply::Workers);
+    if !workers.iter().flat_map(|worker| &worker.functions).any(|function| function.name == name) {
+        let message = format!("start a run: {name:?} is neither a definition, nor a function that a worker offers");
+        let hint = "To queue a call before its worker is connected, use POST /v1/functions/NAME/calls.";
+        return Err(ErrorBody::new(ErrorCode::NotFound, message).hint(hint).into());
+    }
+    let mut job = JobRequest::call(name, &()).expect("null is JSON");
+    job.stdin = input.unwrap_or(job.stdin);
+    submit_one(asked, idempotency_key, job).await
+}
+
+/// Where a retry begins.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct FromQuery {
+    /// A step that runs again even if it has succeeded, as do all steps that wait for it.
+    from: Option<String>,
+}
+
+async fn rerun(
+    asked: Asked,
+    (JobAt(of), Query(query), Key(idempotency_key), RunInput(input)): (JobAt, Query<FromQuery>, Key, RunInput),
+) -> Answer<Accepted> {
+    let job_id = if of.is_array() { asked.front().draw_array() } else { asked.front().draw_job() };
+    let retry = RetryRun { job_id, of, from: query.from, input, idempotency_key };
+    ask_for!(asked, DefinitionRequest::Retry(retry), Started).map(Accepted)
+}
+
+/// Who publishes.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PublishQuery {
+    /// The job that publishes it. The event does not start that job's own definition.
+    from: Option<JobId>,
+}
+
+async fn publish(
+    asked: Asked,
+    (Named(event), Query(query), Key(idempotency_key), RunInput(input)): (Named, Query<PublishQuery>, Key, RunInput),
+) -> Answer<Found<EventPublished>> {
+    let (request_id, input) = (asked.front().draw_request(), input.unwrap_or_default());
+    let publish = PublishEvent { request_id, event, input, from: query.from, idempotency_key };
+    ask_for!(asked, DefinitionRequest::Publish(publish), Published).map(Found)
+}

@@ -1,0 +1,83 @@
+//! Shows a run with steps: how far each step is, and what the run waits for (I16).
+
+use quorla_client::{JobState as Shown, JobView, RunStepState, RunStepView};
+use quorla_ledger::{
+    outcome::StopCause,
+    record::{JobRecord, JobState},
+    run::{PlannedStep, RunProgress, Skip, StepProgress},
+};
+
+use super::Told;
+use crate::answer::{
+    job::{list::summary_of, waiting::paused_words},
+    reading::Reading,
+};
+
+/// Steps that a reason names.
+const NAMED_MAX: usize = 3;
+
+/// Adds the steps to the view of a job, if it is a run that has some.
+pub(crate) fn complete(reading: &Reading, record: &JobRecord, shown: &mut JobView) -> Told<()> {
+    let Some(run) = record.run() else { return Ok(()) };
+    let plan = reading.run_plan(record.id)?;
+    shown.command.clear();
+    for (planned, step) in plan.iter().zip(&run.steps) {
+        // A run that ends before it begins leaves its steps as they are.
+        let is_left_out = record.state.is_ended() && !step.is_ended();
+        let state = if is_left_out { RunStepState::Skipped } else { step.state };
+        let job = step.job.filter(|_| !matches!(state, RunStepState::Pending | RunStepState::Skipped));
+        let job = job.map_or(Ok(None), |job| summary_of(reading, job))?;
+        let is_earlier = job.as_ref().is_some_and(|job| job.submitted_ms < record.submitted_at.0);
+        let reason = match is_left_out {
+            true => Some("the run ended before it began".to_owned()),
+            false if is_earlier => Some("it succeeded in an earlier run".to_owned()),
+            false => why_no_job(run, &plan, planned, step),
+        };
+        shown.run_steps.push(RunStepView { name: planned.name.clone(), state, reason, job });
+    }
+    if matches!(record.state, JobState::RunningSteps { .. }) {
+        shown.reason = Some(why_running(record, run, &shown.run_steps));
+    } else if shown.state == Shown::Cancelled && run.stop.is_none() && shown.reason.is_none() {
+        let cancelled = shown.run_steps.iter().find(|step| step.state == RunStepState::Cancelled);
+        shown.reason = cancelled.map(|step| format!("its step {} was cancelled", step.name));
+    }
+    Ok(())
+}
+
+fn why_no_job(run: &RunProgress, plan: &[PlannedStep], planned: &PlannedStep, step: &StepProgress) -> Option<String> {
+    let awaited = |is_meant: fn(&StepProgress) -> bool| {
+        let meant = (0..plan.len()).filter(|other| planned.awaits(*other) && is_meant(&run.steps[*other]));
+        listed(&meant.map(|other| plan[other].name.clone()).collect::<Vec<_>>())
+    };
+    Some(match step.skipped {
+        None if step.state == RunStepState::Pending => format!("it waits for {}", awaited(|other| !other.is_ended())?),
+        None => return None,
+        Some(Skip::RunStopped) => format!("the run {}", stopped(run)?),
+        Some(Skip::EarlierFailed) => format!("{} did not succeed", awaited(StepProgress::went_wrong)?),
+        Some(Skip::NoneFailed) => "it runs only after a failure".to_owned(),
+        Some(Skip::ConditionIsFalse) => format!("its condition on {} is false", planned.condition.as_ref()?.step),
+    })
+}
+
+fn why_running(record: &JobRecord, run: &RunProgress, steps: &[RunStepView]) -> String {
+    let live = steps.iter().flat_map(|step| &step.job).filter(|job| !job.state.is_ended());
+    let live = listed(&live.map(|job| format!("{} ({})", job.name, job.state)).collect::<Vec<_>>());
+    match (stopped(run), &record.paused, live) {
+        (Some(stopped), _, Some(live)) => format!("it {stopped}, and waits for {live}"),
+        (None, Some(pause), _) => format!("it starts no more steps, because it {}", paused_words(pause)),
+        (None, None, Some(live)) => format!("it waits for {live}"),
+        _ => "it continues as soon as the cluster has room for its next step".to_owned(),
+    }
+}
+
+fn stopped(run: &RunProgress) -> Option<&'static str> {
+    run.stop.map(|cause| if cause == StopCause::JobTimeout { "took too long" } else { "was cancelled" })
+}
+
+fn listed(names: &[String]) -> Option<String> {
+    match names.len() {
+        0 => None,
+        1..=NAMED_MAX => Some(names.join(", ")),
+        all => Some(format!("{} and {} more", names[..NAMED_MAX].join(", "), all - NAMED_MAX)),
+    }
+}

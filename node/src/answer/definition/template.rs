@@ -1,0 +1,35 @@
+//! Converts a checked definition into the jobs that the ledger stores for it.
+
+use quorla_client::{Definition, DefinitionStep, JobRequest, limits::OUTPUT_TAIL_BYTES_MAX};
+use quorla_ledger::{array::PLACEHOLDER, definition::Template, run::PlannedStep, spec::JobSpec};
+
+use crate::answer::job::convert;
+
+pub(super) fn template(definition: &Definition) -> Template {
+    let mut job = definition.job.clone().name(&definition.name);
+    if !definition.steps.is_empty() {
+        // Every specification has a command. This one never runs, and is not shown.
+        job.command = vec![definition.name.clone()];
+    }
+    let plan = definition.steps.iter().zip(definition.awaited()).map(|(step, awaited)| PlannedStep {
+        name: step.name.clone(),
+        spec: spec_of(definition, step),
+        tasks: step.tasks,
+        awaited: awaited.into_iter().map(|position| 1_u128 << position).sum(),
+        when: step.when,
+        condition: step.condition.clone(),
+    });
+    Template { definition: definition.clone(), spec: convert::spec(job), plan: plan.collect() }
+}
+
+fn spec_of(definition: &Definition, step: &DefinitionStep) -> JobSpec {
+    let mut job: JobRequest = step.job.clone().name(format!("{}/{}", definition.name, step.name));
+    if definition.steps.iter().flat_map(|other| &other.condition).any(|condition| condition.step == step.name) {
+        job.output_tail_bytes = OUTPUT_TAIL_BYTES_MAX;
+    }
+    // Each call gets its index. It can't get the input of the run, because every `{}` in there would be replaced.
+    if step.tasks.is_some() && job.function.is_some() && job.stdin.is_empty() {
+        job = job.stdin(format!("\"{PLACEHOLDER}\"").as_str());
+    }
+    convert::spec(job)
+}

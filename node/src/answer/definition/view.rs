@@ -1,0 +1,185 @@
+//! Lists and shows definitions, their history and their next due times.
+
+use std::{collections::BTreeSet, iter::successors};
+
+use quorla_client::{
+    Definition, DefinitionHistory, DefinitionNote, DefinitionPage, DefinitionReply, DefinitionSummary, DefinitionView,
+    DueTimes, ErrorBody, ErrorCode, JobId, PauseView, ReadLevel, RunSummary, Trigger,
+    limits::{DEFINITIONS_LISTED_MAX, DUE_TIMES_MAX, SHORT_NAME_BYTES_MAX},
+};
+use quorla_ledger::{
+    definition::{DefinitionRecord, DefinitionRefusal, NoteRecord, RunRecord},
+    ids::{Principal, TokenId},
+    units::Millis,
+};
+
+use super::{Told, calendar, refuse};
+use crate::{
+    answer::{
+        Dispatch,
+        job::{list::summary_of, view, waiting::shown_pause},
+        reading::Reading,
+        refuse::bounded,
+    },
+    identity::KeyId,
+};
+
+impl Dispatch {
+    pub(super) async fn list_definitions(&self, attempt: &str, after: Option<String>, read: ReadLevel) -> Told {
+        let after = after.unwrap_or_default();
+        bounded(attempt, &[("length of `after`", after.len(), SHORT_NAME_BYTES_MAX)])?;
+        let reading = self.read(attempt, read).await?;
+        let page = self.look(move |dispatch| {
+            let mut records = reading.definitions_after(&after, DEFINITIONS_LISTED_MAX + 1)?;
+            let next = cut_page(&mut records).map(|last| last.name.clone());
+            let summaries = records.into_iter().map(|record| dispatch.definition_summary(&reading, record));
+            Ok(DefinitionReply::List(DefinitionPage { definitions: summaries.collect::<Told<_>>()?, next }))
+        });
+        page.await
+    }
+
+    pub(super) async fn definition_info(
+        &self,
+        attempt: &str,
+        name: &str,
+        version: Option<u32>,
+        read: ReadLevel,
+    ) -> Told {
+        let (reading, record) = self.read_definition(attempt, name, read).await?;
+        let version = version.unwrap_or(record.version);
+        let unknown = || refuse::refused(attempt, &DefinitionRefusal::VersionIsUnknown);
+        let kept = reading.definition_version(name, version)?.ok_or_else(unknown)?;
+        let definition = kept.template.definition;
+        let warnings = match version == record.version {
+            true => self.definition_warnings(&reading, &definition, record.paused.is_some(), record.next_due)?,
+            false => Vec::new(),
+        };
+        Ok(DefinitionReply::Info(Box::new(DefinitionView {
+            summary: self.definition_summary(&reading, record)?,
+            version,
+            applied_ms: kept.at.0,
+            applied_by: self.name_of(kept.by),
+            definition,
+            warnings,
+        })))
+    }
+
+    pub(super) async fn definition_history(
+        &self,
+        attempt: &str,
+        name: String,
+        before: Option<JobId>,
+        read: ReadLevel,
+    ) -> Told {
+        let (reading, _) = self.read_definition(attempt, &name, read).await?;
+        let page = self.look(move |dispatch| {
+            let mut runs = reading.runs(&name, before, DEFINITIONS_LISTED_MAX + 1)?;
+            let next = cut_page(&mut runs).map(|last| last.job);
+            let runs =
+                runs.into_iter().filter_map(|run| run_summary(&reading, run).transpose()).collect::<Told<_>>()?;
+            let notes = if before.is_none() { reading.notes(&name)? } else { Vec::new() };
+            let shown = |NoteRecord { at, by, count, what }| DefinitionNote {
+                at_ms: at.0,
+                by: by.map(|by| dispatch.name_of(by)),
+                count,
+                what,
+            };
+            Ok(DefinitionReply::History(DefinitionHistory {
+                runs,
+                notes: notes.into_iter().map(shown).collect(),
+                next,
+            }))
+        });
+        page.await
+    }
+
+    pub(super) async fn due_times(&self, attempt: &str, name: &str, count: u32, read: ReadLevel) -> Told {
+        let [count, count_max] = [count, DUE_TIMES_MAX].map(|count| usize::try_from(count).expect("32 bits fit"));
+        bounded(attempt, &[("count", count, count_max)])?;
+        let (_, record) = self.read_definition(attempt, name, read).await?;
+        let Some(schedule) = record.schedule() else {
+            let error = ErrorBody::new(ErrorCode::NotFound, format!("{attempt}: {name} has no schedule"));
+            return Err(error.hint("Give it one, such as: on = { schedule = \"30 2 * * *\" }"));
+        };
+        let (calendar, now) = (calendar(attempt, schedule)?, self.consensus.ledger_time());
+        let times = self.look(move |_| {
+            let first =
+                if record.paused.is_some() { calendar.next_after(now.0) } else { record.next_due.map(|due| due.0) };
+            let times =
+                successors(first, |due| calendar.next_after(*due)).take(count).map(|due| calendar.describe(due));
+            DueTimes { timezone: calendar.timezone().to_owned(), times: times.collect() }
+        });
+        Ok(DefinitionReply::Next(times.await))
+    }
+
+    pub(super) fn definition_summary(&self, reading: &Reading, record: DefinitionRecord) -> Told<DefinitionSummary> {
+        let newest = reading.runs(&record.name, None, 1)?.pop();
+        Ok(DefinitionSummary {
+            name: record.name,
+            version: record.version,
+            on: record.on,
+            paused: record.paused.map(|pause| PauseView { by: self.name_of(pause.by), ..shown_pause(&pause) }),
+            next_due_ms: record.next_due.map(|due| due.0),
+            last_run: newest.map_or(Ok(None), |run| summary_of(reading, run.job))?,
+        })
+    }
+
+    /// What keeps a valid definition from working.
+    pub(super) fn definition_warnings(
+        &self,
+        reading: &Reading,
+        definition: &Definition,
+        is_paused: bool,
+        next_due: Option<Millis>,
+    ) -> Told<Vec<String>> {
+        let mut warnings = BTreeSet::new();
+        let hook = if let Some(Trigger::Hook(hook)) = &definition.on { Some(&hook.secret) } else { None };
+        for secret in definition.jobs().flat_map(|job| job.secrets.values()).chain(hook) {
+            if !reading.has_secret(secret)? {
+                warnings.insert(format!("the secret {secret} is not set: quorla secret set {secret}"));
+            }
+        }
+        for url in definition.jobs().flat_map(|job| &job.notify) {
+            warnings.extend(self.notify_warnings(reading, url)?);
+        }
+        if is_paused {
+            warnings.insert(format!("it is paused: quorla definition resume {}", definition.name));
+        } else if matches!(definition.on, Some(Trigger::Schedule(_))) && next_due.is_none() {
+            warnings.insert("all due times of its schedule have passed".to_owned());
+        }
+        Ok(warnings.into_iter().collect())
+    }
+
+    async fn read_definition(&self, attempt: &str, name: &str, read: ReadLevel) -> Told<(Reading, DefinitionRecord)> {
+        refuse::check_name(attempt, name)?;
+        let reading = self.read(attempt, read).await?;
+        let record = reading.definition(name)?.ok_or_else(|| refuse::unknown(attempt, name))?;
+        Ok((reading, record))
+    }
+
+    /// The name of a principal's token, or else its fingerprint.
+    pub(crate) fn name_of(&self, principal: Principal) -> String {
+        let token =
+            self.consensus.inspect(|ledger| Some(ledger.trust().tokens().find(TokenId(principal.0))?.name.clone()));
+        token.unwrap_or_else(|| KeyId(principal.0).to_string())
+    }
+}
+
+/// Cuts rows to one page, and returns the last one if there were more.
+fn cut_page<T>(rows: &mut Vec<T>) -> Option<&T> {
+    let has_more = rows.len() > DEFINITIONS_LISTED_MAX;
+    rows.truncate(DEFINITIONS_LISTED_MAX);
+    rows.last().filter(|_| has_more)
+}
+
+fn run_summary(reading: &Reading, run: RunRecord) -> Told<Option<RunSummary>> {
+    let Some(record) = reading.job(run.job)? else { return Ok(None) };
+    let names = reading.names_of(view::last_node(&record).into_iter())?;
+    Ok(record.origin().map(|origin| RunSummary {
+        job: view::summary(&record, &names),
+        version: origin.version,
+        cause: origin.cause.clone(),
+        retry_of: record.retry_of,
+        retried_by: run.retried_by,
+    }))
+}

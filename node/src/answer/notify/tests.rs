@@ -1,0 +1,158 @@
+//! Notifications from a real ledger to real receivers on loopback, with a simulated clock.
+
+use std::time::Duration;
+
+use axum::Router;
+use axum::http::{HeaderMap, StatusCode};
+use quorla_client::{JobId, JobRequest};
+use quorla_ledger::command::{Request, Submit};
+use quorla_ledger::ids::Principal;
+use quorla_ledger::memory::MemoryTables;
+use quorla_ledger::notification::NoteTry;
+use quorla_ledger::record::Stored;
+use quorla_ledger::units::Millis;
+use quorla_ledger::{Batch, BatchBuilder, Command, Entry, Ledger, Records as _, codec, tables};
+use tokio::net::TcpSocket;
+use tokio::sync::mpsc;
+
+use super::post::{Poster, TIMEOUT};
+use super::{IN_PROGRESS_MAX, IN_PROGRESS_PER_RECEIVER_MAX, InProgress};
+use crate::answer::convert;
+use crate::config::NotifyConfig;
+use crate::hook::standard;
+
+const SECRET: &[u8] = b"whsec_ZXhhbXBsZQ==";
+
+#[derive(Default)]
+struct Leader {
+    ledger: Ledger,
+    tables: MemoryTables,
+    now: Millis,
+}
+
+impl Leader {
+    fn apply(&mut self, command: &Command) {
+        let mut batch = BatchBuilder::default();
+        batch.push(&codec::encode_command(command));
+        let payload = batch.seal(self.now);
+        let entry = Entry { index: self.ledger.meta().index + 1, batch: Batch::parse(&payload).unwrap() };
+        let applied = self.ledger.apply(&entry, &self.tables);
+        self.tables.absorb(applied.changes);
+    }
+
+    fn end_job(&mut self, host: &str) -> JobId {
+        self.now.0 += 1;
+        let [submit, cancel] = [1, 2].map(|random| Request {
+            principal: Principal([1; 32]),
+            id: JobId::from_parts(self.now.0, random),
+            key: None,
+        });
+        let job = submit.id;
+        let spec = convert::spec(JobRequest::new(["true"]).notify(format!("http://{host}/done")));
+        self.apply(&Command::Submit(Submit { request: submit, spec, seed: 7 }));
+        self.apply(&Command::Cancel { request: cancel, job, reason: None });
+        job
+    }
+
+    /// Advances the clock until a notification is due, tries it, and returns the failure.
+    async fn next_try(&mut self, poster: &Poster, secret: Option<&[u8]>) -> Option<String> {
+        let due = (0..86_400).find_map(|_| {
+            self.now.0 += 1_000;
+            InProgress::default().add_due(&self.ledger, self.now).pop()
+        });
+        let job = due.expect("a try is due within a day");
+        let Stored::V1(pending) = codec::decode(&self.tables.read(&tables::notification(job)).unwrap()).unwrap();
+        let failure = poster.post(&pending, secret, self.now.0).await.err();
+        self.apply(&Command::Notification(NoteTry { job, number: pending.next_try(), failure: failure.clone() }));
+        failure
+    }
+}
+
+/// A port that refuses connections until it is served.
+fn port() -> (TcpSocket, String) {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let host = socket.local_addr().unwrap().to_string();
+    (socket, host)
+}
+
+/// Serves a receiver, and returns the requests that it gets. The status depends on the request's timestamp; without one, the
+/// receiver never answers. Redirects point to `other`.
+fn serve(socket: TcpSocket, other: &str, status: fn(u64) -> Option<u16>) -> mpsc::Receiver<(HeaderMap, String)> {
+    let (sender, requests) = mpsc::channel(100);
+    let location = [("location", format!("http://{other}/"))];
+    let routes = Router::new().fallback(move |headers: HeaderMap, body: String| async move {
+        let status = status(headers[standard::TIMESTAMP].to_str().unwrap().parse().unwrap());
+        sender.send((headers, body)).await.unwrap();
+        match status {
+            Some(status) => (StatusCode::from_u16(status).unwrap(), location),
+            None => std::future::pending().await,
+        }
+    });
+    tokio::spawn(axum::serve(socket.listen(16).unwrap(), routes).into_future());
+    requests
+}
+
+fn poster(host: &str) -> Poster {
+    Poster::new(NotifyConfig { hosts: vec![host.to_owned()], secret: "notify".to_owned() })
+}
+
+#[tokio::test]
+async fn a_receiver_that_is_away_for_an_hour_fails_and_times_out_is_notified_with_the_same_key() {
+    let (socket, host) = port();
+    let mut poster = poster(&host);
+    let mut leader = Leader::default();
+    let job = leader.end_job(&host).to_string();
+    while leader.now < Millis(3_600_000) {
+        assert!(leader.next_try(&poster, Some(SECRET)).await.unwrap().contains("refused"));
+    }
+    // By now there is one try in each hour.
+    let mut requests = serve(socket, &host, |seconds| match seconds / 3_600 {
+        2 => Some(500),
+        3 => None,
+        _ => Some(204),
+    });
+    assert!(leader.next_try(&poster, Some(SECRET)).await.unwrap().contains("answered 500"));
+    poster.timeout = Duration::from_millis(200);
+    assert!(leader.next_try(&poster, Some(SECRET)).await.unwrap().contains("did not answer"));
+    poster.timeout = TIMEOUT;
+    assert_eq!(leader.next_try(&poster, Some(SECRET)).await, None);
+    assert_eq!(leader.ledger.pending_notifications(), 0);
+
+    let mut received = Vec::new();
+    assert!(requests.recv_many(&mut received, 100).await >= 2);
+    for (headers, body) in &received {
+        let timestamp = headers[standard::TIMESTAMP].to_str().unwrap();
+        assert_eq!(headers[standard::ID], job);
+        assert_eq!(headers[standard::SIGNATURE], standard::signature(SECRET, &job, timestamp, body.as_bytes()));
+        assert!(*body == received[0].1 && body.contains(r#""state":"cancelled""#), "{body}");
+    }
+}
+
+#[tokio::test]
+async fn nothing_is_sent_unsigned_or_to_another_host_even_after_a_redirect() {
+    let [(socket, host), (other_socket, other)] = [port(), port()];
+    let requests = serve(socket, &other, |_| Some(307));
+    let other_requests = serve(other_socket, &other, |_| Some(200));
+    let mut leader = Leader::default();
+    leader.end_job(&host);
+    assert!(leader.next_try(&poster(&other), Some(SECRET)).await.unwrap().contains("notify.hosts"));
+    assert!(leader.next_try(&poster(&host), None).await.unwrap().contains("secret set notify"));
+    assert!(leader.next_try(&poster(&host), Some(SECRET)).await.unwrap().contains("redirects are not followed"));
+    assert_eq!([requests.len(), other_requests.len()], [1, 0]);
+}
+
+#[test]
+fn slow_receivers_leave_room_for_others() {
+    let mut leader = Leader::default();
+    let mut in_progress = InProgress::default();
+    for slow in 0..IN_PROGRESS_MAX / 4 {
+        for _ in 0..2 * IN_PROGRESS_PER_RECEIVER_MAX {
+            leader.end_job(&format!("slow-{slow}.example"));
+        }
+        let added = in_progress.add_due(&leader.ledger, leader.now).len();
+        assert!((1..=IN_PROGRESS_PER_RECEIVER_MAX).contains(&added), "{added}");
+    }
+    let job = leader.end_job("quick.example");
+    assert_eq!(in_progress.add_due(&leader.ledger, leader.now), [job]);
+}

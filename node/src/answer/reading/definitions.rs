@@ -1,0 +1,49 @@
+//! Reads definitions, their history, and the plans of their runs.
+
+use quorla_client::JobId;
+use quorla_ledger::{
+    definition::{DefinitionRecord, NoteRecord, RunRecord, VersionRecord},
+    run::PlannedStep,
+    tables::{self, Table},
+};
+use serde::de::DeserializeOwned;
+
+use super::{Read, Reading, collect, unreadable};
+
+impl Reading {
+    pub(crate) fn definition(&self, name: &str) -> Read<Option<DefinitionRecord>> {
+        self.record(&tables::definition(name))
+    }
+
+    pub(crate) fn definition_version(&self, name: &str, version: u32) -> Read<Option<VersionRecord>> {
+        self.record(&tables::definition_version(name, version))
+    }
+
+    /// At most `max` definitions whose names come after this one.
+    pub(crate) fn definitions_after(&self, name: &str, max: usize) -> Read<Vec<DefinitionRecord>> {
+        let (mut found, from) = (Vec::new(), tables::of_definition(Table::Definitions, name));
+        let walked = self.view.scan_from(&Table::Definitions.prefix(), &from, collect(&mut found, max));
+        walked.map(|()| found).map_err(|error| unreadable(&error))
+    }
+
+    /// The notes of a definition, the newest first.
+    pub(crate) fn notes(&self, name: &str) -> Read<Vec<NoteRecord>> {
+        self.newest(&tables::of_definition(Table::DefinitionNotes, name), None, usize::MAX)
+    }
+
+    /// At most `max` runs of a definition, the newest first.
+    pub(crate) fn runs(&self, name: &str, before: Option<JobId>, max: usize) -> Read<Vec<RunRecord>> {
+        let below = before.map(|job| tables::run(name, job));
+        self.newest(&tables::of_definition(Table::Runs, name), below.as_deref(), max)
+    }
+
+    pub(crate) fn run_plan(&self, run: JobId) -> Read<Vec<PlannedStep>> {
+        Ok(self.record(&tables::run_plan(run))?.unwrap_or_default())
+    }
+
+    fn newest<T: DeserializeOwned>(&self, prefix: &[u8], below: Option<&[u8]>, max: usize) -> Read<Vec<T>> {
+        let mut found = Vec::new();
+        let walked = self.view.scan_back(prefix, below, collect(&mut found, max));
+        walked.map(|()| found).map_err(|error| unreadable(&error))
+    }
+}

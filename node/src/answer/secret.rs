@@ -1,0 +1,144 @@
+//! Sets, lists and removes secrets. A value is encrypted before it is proposed, and no answer contains one.
+
+mod http;
+
+use quorla_client::{
+    ErrorBody, ErrorCode, ReadLevel, RemoveSecret, Reply, SecretChanged, SecretList, SecretReply, SecretRequest,
+    SecretView, SetSecret, check_short_name, limits::SECRETS_MAX,
+};
+use quorla_ledger::{
+    command::{Command, Request},
+    ids::Principal,
+    reply::{self, Refusal},
+    secret::{SecretCommand, SecretOutcome, SecretRecord, SecretRefusal},
+    tables,
+};
+
+use crate::{
+    answer::{Dispatch, reading::Reading, refuse, wanted},
+    identity::KeyId,
+    trust::{SealedSecret, SecretError, SecretStore},
+};
+
+pub(crate) use http::routes;
+
+impl Dispatch {
+    pub(super) async fn answer_secret(
+        &self,
+        principal: Principal,
+        request: SecretRequest,
+    ) -> Result<(u64, Reply), ErrorBody> {
+        let attempt = request.operation().attempt;
+        let led = self.term_led();
+        let changed = match request {
+            SecretRequest::List(read) => return self.list_secrets(attempt, read).await,
+            SecretRequest::Set(set) => self.set_secret(attempt, principal, set).await?,
+            SecretRequest::Remove(remove) => self.remove_secret(attempt, principal, remove).await?,
+        };
+        Ok((self.applied_since(led).await, Reply::Secret(SecretReply::Changed(changed))))
+    }
+
+    /// The current value of a secret; `None` if there is no secret with this name.
+    pub(super) async fn secret_value(&self, name: &str) -> Result<Option<Vec<u8>>, ErrorBody> {
+        match self.trust.open_secret(name).await {
+            Ok(value) => Ok(Some(value.expose().into())),
+            Err(SecretError::Missing(_)) => Ok(None),
+            Err(error) => Err(failed("read a secret", &error)),
+        }
+    }
+
+    async fn set_secret(
+        &self,
+        attempt: &str,
+        principal: Principal,
+        set: SetSecret,
+    ) -> Result<SecretChanged, ErrorBody> {
+        let SetSecret { request_id, name, value, idempotency_key: key } = set;
+        check_short_name("a secret", &name)?;
+        value.check()?;
+        let sealed = self.trust.seal_secret(&name, value).await.map_err(|error| failed(attempt, &error))?;
+        let SealedSecret { value, mut fingerprint, mut former_fingerprints } = sealed;
+        let request = Request { principal, id: request_id.into(), key };
+        loop {
+            let set =
+                SecretCommand::Set { request: request.clone(), name: name.clone(), value: value.clone(), fingerprint };
+            match (self.propose(attempt, &Command::Secret(set)).await?, former_fingerprints.pop()) {
+                // R10: a request that is repeated after a rotation of the CA is still the same one.
+                (reply::Reply::Refused(Refusal::KeyConflicts { .. }), Some(former)) => fingerprint = former,
+                (reply, _) => return changed(attempt, name, principal, &reply),
+            }
+        }
+    }
+
+    async fn remove_secret(
+        &self,
+        attempt: &str,
+        principal: Principal,
+        remove: RemoveSecret,
+    ) -> Result<SecretChanged, ErrorBody> {
+        let RemoveSecret { request_id, name, idempotency_key: key } = remove;
+        check_short_name("a secret", &name)?;
+        let request = Request { principal, id: request_id.into(), key };
+        let command = Command::Secret(SecretCommand::Remove { request, name: name.clone() });
+        changed(attempt, name, principal, &self.propose(attempt, &command).await?)
+    }
+
+    async fn list_secrets(&self, attempt: &str, read: ReadLevel) -> Result<(u64, Reply), ErrorBody> {
+        let view = self.consensus.read(wanted(read)).await.map_err(|error| self.not_read(attempt, &error))?;
+        let applied_index = view.applied_index();
+        let listed = self.look(move |dispatch| {
+            let store = SecretStore::of(view)?;
+            store.each(|secret| SecretView {
+                lost: store.is_lost(&secret),
+                name: secret.name,
+                version: secret.version,
+                changed_ms: secret.at.0,
+                by: dispatch.name_of(secret.by),
+            })
+        });
+        let secrets = listed.await.map_err(|error| failed(attempt, &error))?;
+        Ok((applied_index, Reply::Secret(SecretReply::List(SecretList { secrets }))))
+    }
+}
+
+impl Reading {
+    /// Whether there is a secret with this name.
+    pub(super) fn has_secret(&self, name: &str) -> Result<bool, ErrorBody> {
+        Ok(self.record::<SecretRecord>(&tables::secret(name))?.is_some())
+    }
+}
+
+/// The code and the words for a refusal of the ledger.
+pub(super) fn explain(refusal: SecretRefusal) -> (ErrorCode, String) {
+    match refusal {
+        SecretRefusal::IsUnknown => (ErrorCode::NotFound, "there is no such secret; see `quorla secret list`".into()),
+        SecretRefusal::AreExhausted => {
+            (ErrorCode::LimitExceeded, format!("a cluster can have at most {SECRETS_MAX} secrets; remove unused ones"))
+        }
+        // Clients repeat a request after this code.
+        SecretRefusal::RootIsStale | SecretRefusal::KeysAreMissing => {
+            (ErrorCode::NoQuorum, "the CA was rotated at the same moment; try again".into())
+        }
+    }
+}
+
+fn changed(attempt: &str, name: String, by: Principal, reply: &reply::Reply) -> Result<SecretChanged, ErrorBody> {
+    match reply {
+        reply::Reply::Secret(SecretOutcome::Changed { version }) => {
+            tracing::info!(name, version, by = %KeyId(by.0), request = attempt, "a secret has changed");
+            Ok(SecretChanged { name, version: *version })
+        }
+        reply::Reply::Refused(refusal) => Err(refuse::refused(attempt, refusal)),
+        _ => Err(refuse::unexpected(attempt)),
+    }
+}
+
+fn failed(attempt: &str, error: &SecretError) -> ErrorBody {
+    let message = format!("{attempt}: {error}");
+    match error {
+        SecretError::Missing(_) | SecretError::Lost(_) => ErrorBody::new(ErrorCode::NotFound, message),
+        SecretError::Unavailable(_) => {
+            ErrorBody::new(ErrorCode::NoQuorum, message).hint("See which voters answer: quorla cluster status")
+        }
+    }
+}

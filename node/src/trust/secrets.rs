@@ -1,0 +1,220 @@
+//! Encrypts and decrypts secrets. Voters have the wrapping key and do it themselves; other nodes ask one of them (R26).
+//!
+//! A node without a ledger gets only the secrets of attempts that run on it. Values stay in memory.
+
+mod key;
+mod store;
+
+use std::fmt;
+
+use futures::future::BoxFuture;
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use quorla_actors::kind::process::{NoSecrets, Secrets};
+use quorla_client::SecretValue;
+use quorla_consensus::{Consensus, Lane, Peer, ReadLevel};
+use quorla_ledger::codec::encode_command;
+use quorla_ledger::ids::{Fence, JobId, RootId};
+use quorla_ledger::secret::{Sealed, SecretCommand};
+use quorla_ledger::step::Requester;
+use quorla_ledger::trust::NewRoot;
+use quorla_ledger::{Command, Reply};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::Trust;
+use crate::identity::KeyId;
+
+use key::SecretsKey;
+pub use store::SecretStore;
+
+const OTHER_ANSWER: &str = "a voter answered another question";
+
+/// Why a secret was not encrypted or decrypted. Sent between nodes, so append-only.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+pub enum SecretError {
+    /// There is no secret with this name.
+    #[error("the secret {0} does not exist; create it with `quorla secret set {0}`")]
+    Missing(String),
+    /// No key of the cluster opens the secret with this name.
+    #[error("the secret {0} can't be decrypted, because the cluster was restored without its key; set it again")]
+    Lost(String),
+    /// It may work later, or on another node.
+    #[error("{0}")]
+    Unavailable(String),
+}
+
+/// A value that is ready for the ledger.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SealedSecret {
+    /// The value, encrypted.
+    pub value: Sealed,
+    /// Its fingerprint with the active root's key.
+    pub fingerprint: [u8; 16],
+    /// Its fingerprints with the keys of earlier roots: the request may have been made before a rotation, too.
+    pub former_fingerprints: Vec<[u8; 16]>,
+}
+
+/// What a node asks a voter. Append-only.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum SecretQuestion {
+    Seal { name: String, value: SecretValue },
+    Open(String),
+    OfAttempt(Requester),
+}
+
+/// The answer to the question with the same name. Append-only.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum SecretAnswer {
+    Seal(SealedSecret),
+    Open(SecretValue),
+    OfAttempt(Vec<(String, SecretValue)>),
+}
+
+impl Trust {
+    /// Encrypts a value, with a key that a majority of the voters has.
+    ///
+    /// # Errors
+    /// When no such majority is reached.
+    pub async fn seal_secret(&self, name: &str, value: SecretValue) -> Result<SealedSecret, SecretError> {
+        let question = SecretQuestion::Seal { name: name.to_owned(), value };
+        let SecretAnswer::Seal(sealed) = self.ask_any_keeper(question).await? else {
+            return Err(unavailable(OTHER_ANSWER));
+        };
+        match self.majority_keeps(sealed.value.root).await {
+            true => Ok(sealed),
+            false => Err(unavailable("the key for secrets has not reached a majority of the voters yet")),
+        }
+    }
+
+    /// The current value of a secret. Only for nodes that hold the ledger.
+    ///
+    /// # Errors
+    /// See [`SecretError`].
+    pub async fn open_secret(&self, name: &str) -> Result<SecretValue, SecretError> {
+        match self.ask_any_keeper(SecretQuestion::Open(name.to_owned())).await? {
+            SecretAnswer::Open(value) => Ok(value),
+            _ => Err(unavailable(OTHER_ANSWER)),
+        }
+    }
+
+    /// Answers the node with this key, which may be this one.
+    pub(super) async fn answer_secret(
+        &self,
+        from: KeyId,
+        question: &SecretQuestion,
+    ) -> Result<SecretAnswer, SecretError> {
+        let store = current(self.source().held().ok_or_else(|| unavailable("no voter is known"))?).await?;
+        let may_ask = match question {
+            SecretQuestion::Seal { .. } | SecretQuestion::Open(_) => self.is_member(&from),
+            SecretQuestion::OfAttempt(attempt) => self.submitter_of(*attempt, Some(from)).await.is_some(),
+        };
+        if !may_ask {
+            return Err(unavailable("a node gets only the secrets of attempts that run on it"));
+        }
+        let key = self.secrets_key(&store.active).await?;
+        match question {
+            SecretQuestion::Seal { name, value } => {
+                let former = store.keyring.keys.iter().filter_map(|former| key.open_key(former));
+                Ok(SecretAnswer::Seal(SealedSecret {
+                    value: key.seal_value(name, value),
+                    fingerprint: key.fingerprint(name, value),
+                    former_fingerprints: former.map(|key| key.fingerprint(name, value)).collect(),
+                }))
+            }
+            SecretQuestion::Open(name) => store.open(&key, name).map(SecretAnswer::Open),
+            SecretQuestion::OfAttempt(attempt) => {
+                let named = store.named_by(attempt.job)?.into_iter();
+                let opened = named.map(|(variable, name)| Ok((variable, store.open(&key, &name)?)));
+                opened.collect::<Result<_, _>>().map(SecretAnswer::OfAttempt)
+            }
+        }
+    }
+
+    /// Lets the staged root open all secrets. Without secrets nothing is proposed, so the nodes can still be downgraded.
+    pub(super) async fn hand_over_keys(&self, consensus: &Consensus, staged: &NewRoot) -> Result<(), SecretError> {
+        let store = current(consensus).await?;
+        if store.keyring.secrets == 0 {
+            return Ok(());
+        }
+        let active = self.secrets_key(&store.active).await?;
+        let next = self.secrets_key(staged).await?;
+        let keys = tokio::task::spawn_blocking(move || store.keys_for(&active, &next)).await.map_err(unavailable)??;
+        let command = Command::Secret(SecretCommand::HandOverKeys(keys));
+        match consensus.propose(Lane::Owner, encode_command(&command)).await.map_err(unavailable)? {
+            Reply::Refused(refusal) => Err(unavailable(format!("the ledger refuses the keys: {refusal:?}"))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Tries this node, then the others. The leader is the first of them, because it is the most likely to be up.
+    async fn ask_any_keeper(&self, question: SecretQuestion) -> Result<SecretAnswer, SecretError> {
+        let mut answer = self.answer_secret(self.shared.key, &question).await;
+        let leader = self.source().status().borrow().leader.as_ref().map(|leader| leader.node_key);
+        let mut keepers = self.other_keepers();
+        keepers.sort_by_key(|peer| Some(peer.node_key) != leader);
+        for peer in keepers {
+            if !matches!(answer, Err(SecretError::Unavailable(_))) {
+                break;
+            }
+            answer =
+                self.ask_about_secret(&peer, question.clone()).await.unwrap_or_else(|error| Err(unavailable(error)));
+        }
+        answer
+    }
+
+    /// A new voter fetches the wrapping key a moment after its promotion. Until then, the loss of one node could lose a secret.
+    async fn majority_keeps(&self, root: RootId) -> bool {
+        let voters = self.source().status().borrow().voters.clone();
+        let mut needed = voters.len() / 2 + 1;
+        let mut asked: FuturesUnordered<_> = voters.into_iter().map(|voter| self.keeps(voter, root)).collect();
+        while needed > 0
+            && let Some(keeps) = asked.next().await
+        {
+            needed -= usize::from(keeps);
+        }
+        needed == 0
+    }
+
+    async fn keeps(&self, voter: Peer, root: RootId) -> bool {
+        match voter.node_key == self.shared.key.0 {
+            true => self.how_far().await.keeps.contains(&root),
+            false => self.ask_how_far(&voter).await.is_ok_and(|shown| shown.keeps.contains(&root)),
+        }
+    }
+
+    async fn secrets_key(&self, root: &NewRoot) -> Result<SecretsKey, SecretError> {
+        let (wrapping, _) =
+            self.kept(root).await.ok_or_else(|| unavailable("no node with the wrapping key was reached"))?;
+        Ok(SecretsKey::of(root.id, &wrapping))
+    }
+}
+
+impl Secrets for Trust {
+    fn fetch(&self, job: JobId, fence: Fence) -> BoxFuture<'_, Result<Vec<(String, SecretValue)>, NoSecrets>> {
+        Box::pin(async move {
+            match self.ask_any_keeper(SecretQuestion::OfAttempt(Requester { job, fence })).await {
+                Ok(SecretAnswer::OfAttempt(variables)) => Ok(variables),
+                Ok(_) => Err(NoSecrets::Unavailable(OTHER_ANSWER.to_owned())),
+                Err(SecretError::Unavailable(reason)) => Err(NoSecrets::Unavailable(reason)),
+                Err(error @ (SecretError::Missing(_) | SecretError::Lost(_))) => {
+                    Err(NoSecrets::Missing(error.to_string()))
+                }
+            }
+        })
+    }
+}
+
+impl fmt::Debug for Trust {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Trust")
+    }
+}
+
+/// The read is linearizable, so a value is never handed out after its replacement or removal was acknowledged.
+async fn current(consensus: &Consensus) -> Result<SecretStore, SecretError> {
+    SecretStore::of(consensus.read(ReadLevel::Linearizable).await.map_err(unavailable)?)
+}
+
+fn unavailable(reason: impl fmt::Display) -> SecretError {
+    SecretError::Unavailable(reason.to_string())
+}

@@ -205,7 +205,7 @@ impl<R: Records> Transaction<'_, R> {
     /// Removes an ended job and its steps, the last ones first. Returns how many jobs it removed of the `max` that it may; one with
     /// a key or a notification counts twice, because it has more records.
     pub(crate) fn forget_tree(&mut self, top: &JobRecord, max: usize) -> usize {
-        if let Some((id, list)) = self.steps_held_by(top).filter(|(_, list)| !list.expires) {
+        if let Some((id, list)) = self.steps_held_by(top).filter(|(_, list)| max > 0 && !list.expires) {
             self.put(tables::step_list(id), StepList { expires: true, ..list });
         }
         let mut removed = 0;

@@ -5,11 +5,25 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::definition::check_short_name;
 use crate::ids::RequestId;
 use crate::limits::SECRET_BYTES_MAX;
 use crate::operation::{Access, Answered, Effect, Operation};
 use crate::refusal::{ErrorBody, ErrorCode};
 use crate::request::ReadLevel;
+
+/// Checks the name of a secret. The error does not repeat the text, which may be a value that was pasted by mistake.
+///
+/// # Errors
+/// `invalid_request`.
+pub fn check_secret_name(name: &str) -> Result<(), ErrorBody> {
+    if name.starts_with("whsec_") {
+        let error = ErrorBody::new(ErrorCode::InvalidRequest, "this looks like the value of a secret, not its name");
+        return Err(error.hint("Store the value with `quorla secret set NAME`, and write that name."));
+    }
+    check_short_name("a secret", name)
+        .map_err(|error| ErrorBody { message: "this can't be the name of a secret".to_owned(), ..error })
+}
 
 /// A request about secrets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ mod value;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use quorla_client::{SecretChanged, SecretView, check_short_name};
+use quorla_client::{SecretChanged, SecretView, check_secret_name};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -34,7 +34,7 @@ pub(crate) enum SecretCommand {
 #[derive(Debug, Args)]
 struct Named {
     /// Name of the secret
-    #[arg(value_name = "NAME", value_parser = name)]
+    #[arg(value_name = "NAME")]
     name: String,
     /// Idempotency key: a command that is repeated with the same key takes effect once
     #[arg(long, value_name = "KEY", value_parser = job::key())]
@@ -73,6 +73,7 @@ pub(crate) async fn run(command: SecretCommand, session: &Session, output: &Outp
 
 async fn set(arguments: Set, session: &Session, output: &Output) -> Result<Document, Fault> {
     let Set { named: Named { name, idempotency_key }, file, misplaced } = arguments;
+    check_name(&name)?;
     if !misplaced.is_empty() {
         return Err(Fault::usage("set a secret: the value can't be an argument, where other users could see it")
             .hint(format!("Run `quorla secret set {name}` and type the value, pipe it in, or use --file.")));
@@ -86,6 +87,7 @@ async fn set(arguments: Set, session: &Session, output: &Output) -> Result<Docum
 
 async fn remove(arguments: Remove, session: &Session, output: &Output) -> Result<Document, Fault> {
     let Remove { named: Named { name, idempotency_key }, dry_run } = arguments;
+    check_name(&name)?;
     let Connected { client, profile, .. } = session.connect().await?;
     if !dry_run {
         let changed = client.remove_secret(&name, idempotency_key).await?;
@@ -100,9 +102,9 @@ async fn remove(arguments: Remove, session: &Session, output: &Output) -> Result
     Ok(shown(&SecretChanged { name, version: secret.version }))
 }
 
-fn name(text: &str) -> Result<String, String> {
-    check_short_name("a secret", text).map_err(|refusal| refusal.hint.unwrap_or(refusal.message))?;
-    Ok(text.to_owned())
+/// Not a parser of the argument, because its errors repeat the text, which may contain a value.
+fn check_name(name: &str) -> Result<(), Fault> {
+    check_secret_name(name).map_err(|error| Fault::usage(error.message).hint(error.hint.unwrap_or_default()))
 }
 
 fn shown(changed: &SecretChanged) -> Document {

@@ -133,6 +133,11 @@ pub enum DefinitionRefusal {
         /// That step.
         step: String,
     },
+    /// The run has a retry already. Only that knows which steps have run since.
+    RunWasRetried {
+        /// The retry.
+        by: JobId,
+    },
 }
 
 impl DefinitionRecord {

@@ -249,6 +249,10 @@ pub const RUN_ACTIONS_MAX: usize = 16;
 pub const RUN_RECORDS_ENOUGH: usize = 128;
 /// How long a run waits before it tries again to start a step for which the ledger had no room.
 pub const RUN_FULL_PAUSE: Millis = Millis(1_000);
+/// That pause grows with the age of the run, up to this, so that many such runs don't fill the log.
+pub const RUN_FULL_PAUSE_MAX: Millis = Millis(60_000);
+/// Each step gets a copy of its run's input. After so many bytes, an entry leaves further steps to the next one.
+pub const STEP_BYTES_ENOUGH: usize = 16 * 1_024 * 1_024;
 /// Pending notifications. Above this, new ones are dropped: a receiver that is down must not stop jobs.
 pub const NOTIFICATIONS_MAX: usize = 500_000;
 /// The same for one receiver, so that it leaves room for others.

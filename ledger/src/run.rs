@@ -183,7 +183,10 @@ impl RunProgress {
             }
             let is_permitted = with_awaited & forced != 0 || planned.when != When::Success;
             if former.has_run && planned.spec.restart == Restart::Never && !is_permitted {
-                return Err(DefinitionRefusal::StepHasRun { step: planned.name.clone() });
+                // If another step is named, this one keeps its end. So several such steps can be retried one after the other.
+                from.ok_or_else(|| DefinitionRefusal::StepHasRun { step: planned.name.clone() })?;
+                retry.steps[position] = *former;
+                continue;
             }
             redone |= u128::from(former.went_wrong()) << position;
             let source = planned.condition.as_ref().and_then(|on| plan.iter().position(|other| other.name == on.step));
@@ -213,7 +216,7 @@ impl JobRecord {
         self.attempts_made > 0 || matches!(self.state, JobState::RunningSteps { .. })
     }
 
-    /// This run as one that has begun, if only a place is missing for it to start: it needs none.
+    /// This run in the state `RunningSteps`, if it is queued, not paused, and not waiting for its key.
     pub(crate) fn begun(&self, now: Millis) -> Option<Self> {
         self.run()?;
         let is_ready = matches!(self.state, JobState::Queued { .. }) && self.paused.is_none() && !self.waits_for_turn();

@@ -38,7 +38,7 @@ async fn failed_events_are_delivered_again_to_that_reader_only() {
         async |flag| shell.exits(0, &["job", "retry", "--definition", "invoice", "--state", "failed", flag]).await;
     assert_eq!(retry("--dry-run").await.stdout.matches("would be retried").count(), 3);
     retry("--wait").await.has(&["retried runs: 3"]);
-    retry("--wait").await.has(&["no such run without a retry"]);
+    retry("--wait").await.has(&["no runs left to retry"]);
     assert_eq!(["invoice", "ship"].map(read), ["123", "123"]);
     shell.exits(0, &["definition", "history", "invoice"]).await.has(&["event orders, retry of", "retried by"]);
 

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use quorla_client::{Backoff, Constraint, ErrorCode, JobId, JobRequest, LabelRule, limits};
+use quorla_ledger::check_stateless;
 use quorla_ledger::command::{Command, Request, Submit};
 use quorla_ledger::ids::Principal;
-use quorla_ledger::check_stateless;
 use quorla_ledger::limits::Limit;
 use quorla_node::answer::{convert, refuse};
 

@@ -7,6 +7,8 @@ use crate::codec::encode_body;
 use crate::job::{JobRequest, Restart, Timeouts};
 use crate::limits::{ARRAY_TASKS_MAX, DEFINITION_BYTES_MAX, GRAPH_EDGES_MAX, GRAPH_JOBS_MAX, SHORT_NAME_BYTES_MAX};
 use crate::refusal::{ErrorBody, ErrorCode};
+use crate::secret::check_secret_name;
+use crate::text;
 
 /// A mistake in a definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -102,7 +104,10 @@ impl Definition {
                 return wrong("if", format!("{name} has tasks, and so no single result"), hint);
             }
         }
-        if step.job.key.is_some() && (&step.job.key, &step.job.queue) == (&self.job.key, &self.job.queue) {
+        if step.job.key.is_some()
+            && step.job.key == self.job.key
+            && text::name(&step.job.queue) == text::name(&self.job.queue)
+        {
             return wrong("key", "the run holds this key, so the step could never start", "Leave it out here.");
         }
         if step.job.restart == Restart::Always {
@@ -117,7 +122,7 @@ fn check_trigger(trigger: &Trigger) -> Checked {
     let known = ClusterEvent::ALL.map(ClusterEvent::as_str);
     match trigger {
         Trigger::Schedule(_) => Ok(()),
-        Trigger::Hook(hook) => check_short_name("a secret", &hook.secret).map_err(at(Some("on"))),
+        Trigger::Hook(hook) => check_secret_name(&hook.secret).map_err(at(Some("on"))),
         Trigger::Event(name) if name.starts_with(ClusterEvent::PREFIX) && !known.contains(&name.as_str()) => {
             wrong("on", format!("the cluster has no event {name:?}"), &format!("It has {}.", known.join(" and ")))
         }

@@ -183,6 +183,8 @@ pub enum SkipReason {
     Paused,
     /// The body of the delivery was above the limit.
     BodyIsTooLarge,
+    /// The schedule was paused or changed before the run was started.
+    Changed,
 }
 
 /// The next due times of a schedule.

@@ -42,7 +42,7 @@ pub fn notify_receiver(url: &str) -> Result<String, ErrorBody> {
         return Err(invalid("the URL in notify has a user name or password", hint));
     }
     let host = match receiver.rsplit_once(':').filter(|_| !receiver.ends_with(']')) {
-        Some((host, port)) if !port.starts_with('+') && port.parse::<u16>().is_ok_and(|port| port > 0) => host,
+        Some((host, port)) if !port.starts_with(['+', '0']) && port.parse::<u16>().is_ok() => host,
         Some(_) => return Err(wrong("has a port that is not a number from 1 to 65535")),
         None => receiver,
     };

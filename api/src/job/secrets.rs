@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::JobRequest;
 use super::check::{RESERVED_PREFIX, at_most, check_key, invalid};
-use crate::definition::check_short_name;
 use crate::limits::{JOB_SECRETS_MAX, SECRET_VARIABLE_BYTES_MAX};
 use crate::refusal::ErrorBody;
+use crate::secret::check_secret_name;
 
 impl JobRequest {
     /// Gives the program the value of the secret `name` in an environment variable.
@@ -48,7 +48,7 @@ pub fn check_job_secrets(secrets: &BTreeMap<String, String>, env: &BTreeMap<Stri
                 "Leave one of them out.",
             ));
         }
-        if check_short_name("a secret", name).is_err() {
+        if check_secret_name(name).is_err() {
             // The text is not repeated, because it may be the value.
             let message = format!("in secrets, the variable {variable} is not given a valid name of a secret");
             return Err(invalid(

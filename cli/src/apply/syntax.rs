@@ -118,7 +118,7 @@ fn odd_character(letter: char) -> Option<String> {
         return Some(format!("replace the typographic quote {letter} with \""));
     }
     let is_unseen = !letter.is_ascii() && (letter.is_whitespace() || text::is_invisible(letter));
-    is_unseen.then(|| format!("remove the invisible character U+{:04X}, or type a plain blank", u32::from(letter)))
+    is_unseen.then(|| format!("remove the invisible character U+{:04X}, or type a space", u32::from(letter)))
 }
 
 fn check_depth(depth: usize, line: usize) -> Result<(), Mistake> {

@@ -123,6 +123,7 @@ fn note_row(note: &DefinitionNote) -> [String; 5] {
 const fn why(reason: SkipReason) -> &'static str {
     match reason {
         SkipReason::Missed => "missed during an outage",
+        SkipReason::Changed => "the schedule was paused or changed",
         SkipReason::RunIsWaiting => "an earlier run had not started yet",
         SkipReason::ClusterIsFull => "the cluster had reached a limit on jobs or queues",
         SkipReason::Paused => "the definition was paused",

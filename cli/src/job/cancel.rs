@@ -44,7 +44,7 @@ async fn cancel(client: &Client, job: JobId, arguments: &Cancel) -> Changed {
     let mut words = cancelled.state.to_string();
     // The job is cancelled even if this look-up fails.
     if cancelled.state == JobState::Stopping && client.info(job).await.is_ok_and(|view| !view.run_steps.is_empty()) {
-        words.push_str("; only a second cancel stops steps with when = \"end\"");
+        words.push_str("; steps with when = \"end\" run unless it is cancelled twice");
     }
     Ok((job, words, json(&cancelled)))
 }

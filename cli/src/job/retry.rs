@@ -63,7 +63,17 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
             return printed(output, &told(vec![planned(of, job.state)], true), Exit::OK);
         }
         let retried = retry(&connected, of, terms).await?;
-        if let Some(run) = client.info(of).await.ok().and_then(|job| job.origin?.run) {
+        let origin = client.info(of).await.ok().and_then(|job| job.origin);
+        if let Some(origin) = &origin
+            && let Ok(current) = client.definition(&origin.definition, None).await
+            && current.version != origin.version
+        {
+            output.say(format!(
+                "quorla: the retry uses version {}; for version {}: quorla definition run {}",
+                origin.version, current.version, origin.definition
+            ));
+        }
+        if let Some(run) = origin.and_then(|origin| origin.run) {
             output.say(format!(
                 "quorla: only this step runs again; to continue its run: quorla job retry {}",
                 run.short()
@@ -73,7 +83,7 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
     };
     let runs = not_retried(client, &name, &state).await?;
     if runs.is_empty() {
-        output.say(format!("quorla: {name} has no such run without a retry; see quorla definition history {name}"));
+        output.say(format!("quorla: {name} has no runs left to retry; see quorla definition history {name}"));
     }
     if dry_run {
         return printed(output, &told(runs.iter().map(|&(run, state)| planned(run, state)).collect(), false), Exit::OK);

@@ -34,7 +34,7 @@ impl<R: Records> Transaction<'_, R> {
         Ok(())
     }
 
-    /// Goes on where a cancellation or an earlier command of this kind ended.
+    /// Stops the next tasks of a cancelled array.
     pub(crate) fn stop_tasks(&mut self, id: JobId) -> Outcome {
         let array = self.hot().arrays.find(id).ok_or(Refusal::JobIsUnknown)?;
         if array.progress.stop_from.is_none() {
@@ -75,7 +75,7 @@ impl<R: Records> Transaction<'_, R> {
         }
     }
 
-    /// What waits for a first place ends, all together.
+    /// Ends all tasks that have not started.
     pub(super) fn close_array(&mut self, id: JobId, deadline: Option<Deadline>) {
         let at = self.now();
         let tasks = self.change_array(id, |progress| {
@@ -124,8 +124,7 @@ impl<R: Records> Transaction<'_, R> {
         self.raise_if_failed(id, &progress.end(at));
     }
 
-    /// One more or less reads the items of an ended array. While anybody does, retention does not walk past it: as many as
-    /// there are, they keep nothing younger, and do not count.
+    /// Changes how many retries read an ended array's items. Retention skips the array while there are any.
     pub(crate) fn lend_items(&mut self, owner: JobId, change: impl FnOnce(u32) -> u32) {
         let key = tables::ended_array(owner);
         let mut progress: ArrayProgress = self.read(&key).expect("an array is kept as long as its items are read");

@@ -12,7 +12,9 @@ use crate::{
     },
     codec,
     command::{DefinitionCommand, FirstDue, Request},
-    definition::{DefinitionOutcome, DefinitionRecord, DefinitionRefusal, NoteRecord, Noted, Template, VersionRecord},
+    definition::{
+        DefinitionOutcome, DefinitionRecord, DefinitionRefusal, NoteRecord, Noted, SkipReason, Template, VersionRecord,
+    },
     ids::Principal,
     ledger::Records,
     limits::{
@@ -23,6 +25,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::check::within,
     tables,
+    units::Millis,
 };
 
 pub(super) const DONE: Reply = Reply::Definition(DefinitionOutcome::Done);
@@ -140,17 +143,18 @@ impl<R: Records> Transaction<'_, R> {
         if let Seen::Before(reply) = self.admit(request, &digest)? {
             return Ok(reply);
         }
-        let (mut record, by) = (self.definition(name)?, request.principal);
+        let mut record = self.definition(name)?;
+        let by = request.principal;
         match change {
             DefinitionChange::Pause { reason } if record.paused.is_none() => {
                 record.paused = Some(Pause { by, since: self.now(), reason });
-                record.next_due = None;
+                self.set_next_due(&mut record, None)?;
                 self.note(&mut record, Some(by), Noted::Paused);
                 self.save_definition(&record);
             }
             DefinitionChange::Resume if record.paused.is_some() => {
                 record.paused = None;
-                record.restart_schedule(first_due)?;
+                self.restart_schedule(&mut record, first_due)?;
                 self.note(&mut record, Some(by), Noted::Resumed);
                 self.save_definition(&record);
             }
@@ -179,7 +183,7 @@ impl<R: Records> Transaction<'_, R> {
             if record.event().is_some_and(|event| all.readers(event).count() >= EVENT_READERS_MAX) {
                 return Err(DefinitionRefusal::ReadersAreExhausted);
             }
-            record.restart_schedule(first_due)?;
+            self.restart_schedule(record, first_due)?;
         }
         record.version += 1;
         let version = VersionRecord { at: self.now(), by, template };
@@ -204,18 +208,32 @@ impl<R: Records> Transaction<'_, R> {
         self.delete(tables::definition(&record.name));
         self.hot_mut().definitions.remove(record);
     }
-}
 
-impl DefinitionRecord {
     /// Takes the next due time from the proposer, if that was computed for this schedule.
-    fn restart_schedule(&mut self, first_due: Option<&FirstDue>) -> Result<(), DefinitionRefusal> {
-        self.next_due = first_due.and_then(|first| first.at).filter(|_| self.paused.is_none());
-        // I12: a proposer whose clock is behind must not bring back a due time that has had its run.
-        let is_repeated = self.next_due.is_some() && self.next_due <= self.last_due;
-        match is_repeated || first_due.map(|first| &first.schedule) != self.schedule() {
-            true => Err(DefinitionRefusal::HasChanged),
-            false => Ok(()),
+    fn restart_schedule(
+        &mut self,
+        record: &mut DefinitionRecord,
+        first_due: Option<&FirstDue>,
+    ) -> Result<(), DefinitionRefusal> {
+        if first_due.map(|first| &first.schedule) != record.schedule() {
+            return Err(DefinitionRefusal::HasChanged);
         }
+        self.set_next_due(record, first_due.and_then(|first| first.at).filter(|_| record.paused.is_none()))
+    }
+
+    /// Replaces the next due time. If that has passed, it is recorded as skipped.
+    fn set_next_due(&mut self, record: &mut DefinitionRecord, next: Option<Millis>) -> Result<(), DefinitionRefusal> {
+        let overdue = record.next_due.filter(|due| *due <= self.now());
+        // I12: a proposer whose clock is behind must not bring back a due time that has a run or a skip.
+        if next.is_some() && next <= overdue.or(record.last_due) {
+            return Err(DefinitionRefusal::HasChanged);
+        }
+        if let Some(due) = overdue {
+            self.note_skipped(record, due, due, SkipReason::Changed);
+            record.last_due = overdue;
+        }
+        record.next_due = next;
+        Ok(())
     }
 }
 
@@ -232,7 +250,9 @@ pub(crate) fn check(command: &DefinitionCommand) -> Result<(), Refusal> {
     };
     let at_most = |count, max| if count <= max { Ok(()) } else { Err(Refusal::CommandIsTooLarge) };
     match command {
-        DefinitionCommand::Apply { template, .. } => check_template(template),
+        DefinitionCommand::Apply { request, template, .. } => {
+            request::check_key(request).and_then(|()| check_template(template))
+        }
         DefinitionCommand::Change { change: DefinitionChange::Pause { reason }, .. } => check_reason(reason.as_deref()),
         DefinitionCommand::Start { input: bytes, .. } => input(bytes.as_deref()),
         DefinitionCommand::Retry(retry) => input(retry.input.as_deref()),

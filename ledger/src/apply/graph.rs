@@ -35,7 +35,8 @@ impl<R: Records> Transaction<'_, R> {
 
         let mut ids = Vec::new();
         for job in &jobs {
-            let (own, spec) = (self.own_request(request.principal, seed, JobId::from_parts), job.with_ids(&ids));
+            let own = self.own_request(request.principal, seed, JobId::from_parts);
+            let spec = job.with_ids(&ids);
             let new = NewJob::new(&own.request, own.digest, &spec, own.seed);
             self.accept(new, Placement::ByPlanner).expect("there is room for all");
             ids.push(own.request.id);

@@ -10,7 +10,7 @@ use crate::{
     },
     codec,
     command::{Request, RetryFrom},
-    definition::DefinitionRefusal,
+    definition::{DefinitionRefusal, RunRecord},
     ids::JobId,
     ledger::Records,
     record::{JobExtras, JobState},
@@ -63,6 +63,11 @@ impl<R: Records> Transaction<'_, R> {
         let Some(run) = run else {
             return self.repeat(Repetition { request: &request, digest, of: job, spec, seed }, Placement::AtOnce);
         };
+        let listed: Option<RunRecord> =
+            spec.origin.as_ref().and_then(|origin| self.read(&tables::run(&origin.definition, job)));
+        if let Some(by) = listed.and_then(|listed| listed.retried_by) {
+            return Err(DefinitionRefusal::RunWasRetried { by }.into());
+        }
         // A run that has succeeded is repeated as a whole, like any other job.
         let is_whole = ended.as_ref().is_some_and(|record| matches!(record.state, JobState::Succeeded { .. }));
         let progress = run.retried(&plan, from, is_whole && from.is_none())?;

@@ -17,7 +17,7 @@ use crate::{
     definition::{DefinitionRefusal, RunRecord},
     ids::{JobId, Principal},
     ledger::Records,
-    limits::{RUN_ACTIONS_MAX, RUN_FULL_PAUSE, RUN_RECORDS_ENOUGH},
+    limits::{RUN_ACTIONS_MAX, RUN_FULL_PAUSE, RUN_FULL_PAUSE_MAX, RUN_RECORDS_ENOUGH, STEP_BYTES_ENOUGH},
     outcome::{StopCause, Tails},
     record::{JobExtras, JobRecord, Stored},
     reply::Refusal,
@@ -139,7 +139,10 @@ impl<R: Records> Transaction<'_, R> {
             match next {
                 Next::Skip(why) => (step.state, step.skipped) = (RunStepState::Skipped, Some(why)),
                 Next::Start if is_paused => {}
-                _ if actions == RUN_ACTIONS_MAX || self.records_touched() >= records_enough => {
+                _ if actions == RUN_ACTIONS_MAX
+                    || self.records_touched() >= records_enough
+                    || self.step_bytes >= STEP_BYTES_ENOUGH =>
+                {
                     run.advance_at = Some(self.now());
                 }
                 Next::Start => match self.start_step(record, planned, step.job) {
@@ -147,7 +150,10 @@ impl<R: Records> Transaction<'_, R> {
                         (step.state, step.job) = (RunStepState::Started, Some(job));
                         actions += 1;
                     }
-                    Err(_) => run.advance_at = Some(self.now().after(RUN_FULL_PAUSE)),
+                    Err(_) => {
+                        let pause = self.now().since(record.submitted_at).clamp(RUN_FULL_PAUSE, RUN_FULL_PAUSE_MAX);
+                        run.advance_at = Some(self.now().after(pause));
+                    }
                 },
                 Next::Stop(job) => {
                     self.stop_step(job);
@@ -167,6 +173,7 @@ impl<R: Records> Transaction<'_, R> {
         if spec.stdin.is_empty() {
             spec.set_input(stdin);
         }
+        let input_bytes = spec.stdin.len();
         let kind = if planned.tasks.is_some() { JobId::array_from_parts } else { JobId::from_parts };
         let own = self.own_request(run.principal, run.seed, kind);
         let repeated = former.map(|of| {
@@ -179,7 +186,9 @@ impl<R: Records> Transaction<'_, R> {
             (_, Some(tasks)) => self.accept_range(&own, spec, tasks),
             (_, None) => self.accept(NewJob::new(&own.request, own.digest, &spec, own.seed), Placement::ByPlanner),
         };
-        accepted.map(|_| own.request.id)
+        accepted?;
+        self.step_bytes += input_bytes;
+        Ok(own.request.id)
     }
 
     fn stop_step(&mut self, job: JobId) {

@@ -35,6 +35,8 @@ pub(crate) struct Transaction<'l, R> {
     pub(crate) arrays_changed: BTreeSet<JobId>,
     /// Whether this entry gave its index away as a Raft id.
     pub(crate) admitted_storage: bool,
+    /// Bytes of input that this entry has copied into steps of runs.
+    pub(crate) step_bytes: usize,
     /// Events of the cluster that this command has raised, with their inputs.
     pub(crate) cluster_events: Vec<(ClusterEvent, String)>,
 }
@@ -50,6 +52,7 @@ impl<'l, R: Records> Transaction<'l, R> {
             signals: Signals { content_hash_wanted: false, divergence: None, unknown_version: None },
             arrays_changed: BTreeSet::new(),
             admitted_storage: false,
+            step_bytes: 0,
             cluster_events: Vec::new(),
         }
     }

@@ -43,10 +43,14 @@ impl<R: Records> Transaction<'_, R> {
     ) -> Outcome {
         check_kind(request.id.is_plain())?;
         let digest = request::digest("run", &codec::encode(&(name, &input)));
-        if let Seen::Before(reply) = self.admit(request, &digest)? {
+        let record = self.definition(name).map_err(Refusal::from);
+        // Without a definition, HTTP calls the function of this name with the same key. Repeating that is no conflict.
+        if let Seen::Before(reply) =
+            self.admit(request, &digest).map_err(|refusal| record.clone().err().unwrap_or(refusal))?
+        {
             return Ok(reply);
         }
-        let run = self.new_run(&self.definition(name)?, Cause::Manual, input);
+        let run = self.new_run(&record?, Cause::Manual, input);
         self.accept_run(request, digest, NewRun { submitter: request.principal, ..run }, seed)
     }
 
@@ -151,8 +155,9 @@ impl<R: Records> Transaction<'_, R> {
         }
         let JobSpec { name, queue, origin, .. } = self.spec(job);
         // R58: two readers that fail would otherwise start each other for ever.
-        let handles_failure = Cause::Event(ClusterEvent::JobFailed.as_str().to_owned());
-        if origin.as_ref().is_some_and(|origin| origin.run.is_some() || origin.cause == handles_failure) {
+        let readers = || self.hot().definitions.readers(ClusterEvent::JobFailed.as_str());
+        if origin.as_ref().is_some_and(|origin| origin.run.is_some() || readers().any(|name| name == origin.definition))
+        {
             return;
         }
         // Names have no characters that JSON escapes.
@@ -214,7 +219,13 @@ impl<R: Records> Transaction<'_, R> {
         self.save_definition(&record);
     }
 
-    fn note_skipped(&mut self, record: &mut DefinitionRecord, first: Millis, last: Millis, reason: SkipReason) {
+    pub(super) fn note_skipped(
+        &mut self,
+        record: &mut DefinitionRecord,
+        first: Millis,
+        last: Millis,
+        reason: SkipReason,
+    ) {
         self.note(record, None, Noted::Skipped { first_due_ms: first.0, last_due_ms: last.0, reason });
     }
 

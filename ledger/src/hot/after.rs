@@ -33,6 +33,11 @@ impl Dependents {
         }
     }
 
+    /// What a job or a run waits for.
+    pub(super) fn awaited_by(&self, id: JobId) -> &[JobId] {
+        self.after.get(&id).map_or(&[], Vec::as_slice)
+    }
+
     /// How many jobs all jobs wait for, in all.
     pub(crate) fn len(&self) -> usize {
         self.waiting.len()

@@ -29,6 +29,7 @@ impl Hot {
                 if seen.len() < DEADLOCK_JOBS_MAX && seen.insert(job) {
                     open.extend(self.keys.holder_before(job).or_else(|| holder_later(job)));
                     open.extend(self.awaited_by(job));
+                    open.extend(self.dependents.awaited_by(job));
                 }
             }
             false

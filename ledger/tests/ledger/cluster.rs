@@ -1,11 +1,11 @@
 //! The cluster's founding, its storages, and the agreement of its replicas.
 
 use quorla_ledger::{
-    codec,
+    check_stateless, codec,
     command::{AdmitStorage, BeginGeneration, Command, FoundCluster, RegisterNode},
     event::Event,
     ids::{ChainHash, ClusterId, NodeKey, RaftId, StorageId},
-    check_stateless, ledger::Divergence,
+    ledger::Divergence,
     limits::{HASH_KEPT_EVERY, STORAGES_MAX, VOTERS_MAX},
     record::JobState,
     reply::{Refusal, Reply},

@@ -234,3 +234,22 @@ fn a_lost_node_raises_an_event_for_itself_and_for_each_job_that_fails_with_it() 
     assert_eq!(["failed", "lost"].map(|name| world.runs_of(name).len()), [160, 1]);
     assert_eq!(world.input_of(world.runs_of("lost")[0]), r#"{"node":"node-1"}"#);
 }
+
+#[test]
+fn a_pause_records_the_due_time_that_it_drops() {
+    let mut world = World::new();
+    world.define(template("tick", Some(Trigger::Schedule(each_second()))));
+    world.pass(1_000);
+    world.change_definition("tick", DefinitionChange::Pause { reason: None }, None);
+    let skipped = Noted::Skipped { first_due_ms: world.now, last_due_ms: world.now, reason: SkipReason::Changed };
+    assert_eq!(world.all::<NoteRecord>(Table::DefinitionNotes)[1].what, skipped);
+}
+
+#[test]
+fn an_unknown_definition_is_reported_before_a_conflict_of_keys() {
+    let mut world = World::new();
+    let submit = world.submission(call("plan"));
+    let start = DefinitionCommand::Start { request: submit.request.clone(), name: "plan".into(), input: None, seed: 0 };
+    world.run(Command::Submit(submit));
+    assert_eq!(world.refused(start.into()), DefinitionRefusal::IsUnknown.into());
+}

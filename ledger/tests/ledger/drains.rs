@@ -1,10 +1,10 @@
 //! A drain's deadline moves what runs; a node that left is forgotten.
 
 use quorla_ledger::{
+    check_stateless,
     command::{Command, DrainNode, DrainOrder, EndAttempt},
     event::Event,
     ids::{JobId, KeyId, NodeId},
-    check_stateless,
     limits::{DEPARTED_MAX, Limit, NODE_SLOTS_MAX, NODES_MAX},
     outcome::{Exit, StopCause},
     record::{Course, DepartedRecord, Drain, JobState},

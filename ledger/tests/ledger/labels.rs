@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorla_ledger::{
+    check_stateless,
     command::{Command, LabelNode, RegisterNode},
     event::Event,
     ids::NodeId,
-    check_stateless,
     limits::{Limit, OVERTAKINGS_MAX},
     record::JobState,
     reply::{Refusal, Rejection, Reply},

@@ -1,10 +1,9 @@
 //! Every bound is refused by its name, and what is exactly at it is accepted.
 
 use quorla_ledger::{
-    codec,
+    check_stateless, codec,
     command::{Command, EndAttempt},
     ids::{Fence, JobId},
-    check_stateless,
     limits::{ATTEMPTS_KEPT_MAX, COMMAND_BYTES_MAX, DEMANDS_MAX, LIVE_BYTES_MAX, Limit},
     outcome::{Exit, Tail, Tails},
     record::JobRecord,

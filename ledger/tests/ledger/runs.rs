@@ -111,6 +111,7 @@ fn a_retry_runs_what_failed_what_waits_for_it_and_the_clean_up() {
     assert!(matches!(world.state(run), JobState::Failed { failure: Failure::Step { name }, .. } if name == "map"));
     let second = world.retried(run);
     assert_eq!(world.work(&["report"]), "map1 > report > clean");
+    assert_eq!(world.retry_job(run), Reply::Refused(DefinitionRefusal::RunWasRetried { by: second }.into()));
     let third = world.retried(second);
     assert_eq!(world.work(&[]), "report > clean");
     assert!(matches!(world.state(third), JobState::Succeeded { .. }));
@@ -232,4 +233,21 @@ fn the_widest_run_starts_and_stops_within_the_limit_of_records() {
     world.cancel(run);
     world.work(&[]);
     assert_eq!((world.ledger.live_jobs(), world.ledger.live_arrays()), (0, 0));
+}
+
+#[test]
+fn several_steps_that_must_not_run_twice_are_retried_one_after_the_other() {
+    let mut world = nightly(|it| {
+        it.plan = in_order(&["a", "b"]);
+        it.plan[1].awaited = 0;
+        it.plan.iter_mut().for_each(|step| step.spec.restart = Restart::Never);
+    });
+    let mut run = world.start();
+    world.work(&["a", "b"]);
+    for step in ["a", "b"] {
+        let Reply::Submitted { job } = world.retry_from(run, step) else { panic!("{step} is not retried") };
+        assert_eq!(world.work(&[]), step);
+        run = job;
+    }
+    assert!(matches!(world.state(run), JobState::Succeeded { .. }));
 }

@@ -5,10 +5,9 @@ use proptest::{
     prelude::{ProptestConfig, prop_assert, proptest},
 };
 use quorla_ledger::{
-    codec,
+    check_stateless, codec,
     command::{Command, CreateToken, DrainOrder, FoundCluster, RedeemToken, RevokeKey},
     ids::{ClusterId, KeyId, NodeKey, StorageId, TokenId},
-    check_stateless,
     limits::{EXPIRED_RECORDS_MAX, Limit, TOKENS_MAX},
     reply::{Refusal, Reply},
     tables::Table,

@@ -5,11 +5,11 @@ use proptest::{
     prelude::{ProptestConfig, prop_assert, prop_assert_eq, proptest},
 };
 use quorla_ledger::{
+    check_stateless,
     codec::{self, Decoded},
     command::{Command, Request, RevokeKey, StageRoot},
     event::Event,
     ids::{KeyId, Principal, RootId},
-    check_stateless,
     limits::{
         EXPIRED_RECORDS_MAX, Limit, REVOCATIONS_MAX, REVOKED_FOR_MAX, ROOT_CERTIFICATE_BYTES_MAX, ROOTS_MAX,
         WRAPPED_KEY_BYTES_MAX,

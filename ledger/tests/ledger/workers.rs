@@ -3,12 +3,11 @@
 use quorla_ledger::{
     Records,
     array::task_work,
-    codec,
+    check_stateless, codec,
     command::{Command, DrainOrder, RegisterNode, RevokeKey},
     event::Event,
     explain::{Ahead, Waiting},
     ids::{BootId, KeyId, NodeId, NodeKey, Principal},
-    check_stateless,
     limits::{
         DEPARTED_MAX, LOST_ATTEMPTS_MAX, Limit, NODE_SLOTS_MAX, OVERTAKINGS_MAX, WORKERS_MAX, WORKERS_OF_ONE_MAX,
     },

@@ -3,9 +3,9 @@
 use quorla_client::{ErrorBody, ErrorCode, ReadLevel};
 use quorla_consensus::Lane;
 use quorla_ledger::{
+    check_stateless,
     codec::{encode_command_of, raise_version},
     command::{self, Command},
-    check_stateless,
     reply::{self, Refusal},
 };
 

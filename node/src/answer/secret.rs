@@ -4,7 +4,7 @@ mod http;
 
 use quorla_client::{
     ErrorBody, ErrorCode, ReadLevel, RemoveSecret, Reply, SecretChanged, SecretList, SecretReply, SecretRequest,
-    SecretView, SetSecret, check_short_name, limits::SECRETS_MAX,
+    SecretView, SetSecret, check_secret_name, limits::SECRETS_MAX,
 };
 use quorla_ledger::{
     command::{Command, Request},
@@ -38,11 +38,11 @@ impl Dispatch {
         Ok((self.applied_since(led).await, Reply::Secret(SecretReply::Changed(changed))))
     }
 
-    /// The current value of a secret; `None` if there is no secret with this name.
+    /// The current value of a secret; `None` if it is not set, or was lost in a restore.
     pub(super) async fn secret_value(&self, name: &str) -> Result<Option<Vec<u8>>, ErrorBody> {
         match self.trust.open_secret(name).await {
             Ok(value) => Ok(Some(value.expose().into())),
-            Err(SecretError::Missing(_)) => Ok(None),
+            Err(SecretError::Missing(_) | SecretError::Lost(_)) => Ok(None),
             Err(error) => Err(failed("read a secret", &error)),
         }
     }
@@ -54,7 +54,7 @@ impl Dispatch {
         set: SetSecret,
     ) -> Result<SecretChanged, ErrorBody> {
         let SetSecret { request_id, name, value, idempotency_key: key } = set;
-        check_short_name("a secret", &name)?;
+        check_secret_name(&name)?;
         value.check()?;
         let sealed = self.trust.seal_secret(&name, value).await.map_err(|error| failed(attempt, &error))?;
         let SealedSecret { value, mut fingerprint, mut former_fingerprints } = sealed;
@@ -77,7 +77,7 @@ impl Dispatch {
         remove: RemoveSecret,
     ) -> Result<SecretChanged, ErrorBody> {
         let RemoveSecret { request_id, name, idempotency_key: key } = remove;
-        check_short_name("a secret", &name)?;
+        check_secret_name(&name)?;
         let request = Request { principal, id: request_id.into(), key };
         let command = Command::Secret(SecretCommand::Remove { request, name: name.clone() });
         changed(attempt, name, principal, &self.propose(attempt, &command).await?)

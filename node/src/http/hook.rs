@@ -50,6 +50,7 @@ pub(super) fn router(gateway: &Gateway) -> Router {
     };
     Router::new()
         .route(&format!("{PREFIX}{{name}}"), post(serve).fallback(api::wrong_method))
+        .route(&format!("{PREFIX}{{name}}/"), post(serve).fallback(api::wrong_method))
         .with_state(Arc::new(hooks))
 }
 
@@ -90,7 +91,12 @@ impl Hooks {
             }
             HookOutcome::SecretIsMissing => {
                 let hint = "`quorla definition info` names the secret, and `quorla secret set` sets it.";
-                refuse(StatusCode::SERVICE_UNAVAILABLE, "secret_is_missing", "its secret is not set", hint)
+                refuse(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "secret_is_missing",
+                    "its secret is not set, or was lost in a restore",
+                    hint,
+                )
             }
             HookOutcome::BodyIsTooLarge => {
                 let why = format!("the body may have at most {} bytes", self.body_bytes_max);

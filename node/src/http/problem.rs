@@ -59,10 +59,6 @@ impl Problem {
         }))
     }
 
-    pub(crate) fn has_code(&self, code: ErrorCode) -> bool {
-        self.0.code == code.as_str()
-    }
-
     /// A request that can't be understood.
     pub(crate) fn invalid(detail: impl Into<String>) -> Self {
         ErrorBody::new(ErrorCode::InvalidRequest, detail).into()

@@ -160,7 +160,7 @@ async fn a_run_is_followed_retried_from_a_step_and_cancelled_like_a_job() {
     nightly.set("clean-up", "hold");
     let run = shell.exits(0, &["definition", "run", "nightly"]).await.ids()[0];
     nightly.reaches(run, "fetch").await;
-    shell.exits(0, &["job", "cancel", "nightly"]).await.has(&["second cancel"]);
+    shell.exits(0, &["job", "cancel", "nightly"]).await.has(&["cancelled twice"]);
     nightly.reaches(run, "clean-up").await;
     shell.exits(0, &["job", "cancel", "nightly"]).await;
     shell.exits(11, &["job", "wait", "nightly"]).await.has(&["step clean-up\tcancelled"]);

@@ -105,7 +105,9 @@ fn settled_by(committed: &Committed) -> Result<Vec<u64>, String> {
     }
     for (_, note) in &committed.notes {
         match note.what {
-            Noted::Skipped { last_due_ms, reason: SkipReason::RunIsWaiting, .. } => dues.push(last_due_ms),
+            Noted::Skipped { last_due_ms, reason: SkipReason::RunIsWaiting | SkipReason::Changed, .. } => {
+                dues.push(last_due_ms)
+            }
             Noted::Skipped { .. } => return Err(format!("nothing explains {note:?}")),
             _ => {}
         }

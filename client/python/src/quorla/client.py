@@ -261,8 +261,8 @@ class Client:
         """Runs an ended job again, as a new job. A run of a definition repeats the steps that did not succeed, and
         `from_step`, with all steps that wait for them. `value` replaces the input.
         """
-        route = "retry" if from_step is None and value is None else f"rerun{_query('from', from_step)}"
-        return JobId(self.ask("POST", f"{_path(job)}/{route}", value)["job_id"])
+        changes = None if from_step is None and value is None else {"from": from_step, "input": value}
+        return JobId(self.ask("POST", f"{_path(job)}/{'rerun' if changes else 'retry'}", changes)["job_id"])
 
     def secrets(self) -> builtins.list[SecretView]:
         """All secrets by name, without their values."""

@@ -114,6 +114,7 @@ fn check_replies(golden: &mut Golden) {
         DefinitionRefusal::StepHasRun { step: "a".into() },
     ];
     golden.check("Refusals", &refusals);
+    golden.check("RunWasRetried", &DefinitionRefusal::RunWasRetried { by: quorla_api::JobId(3) });
 }
 
 fn check_records(golden: &mut Golden) {

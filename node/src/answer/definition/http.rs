@@ -8,7 +8,7 @@ use quorla_client::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, de::IgnoredAny};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::{
     answer::{
@@ -56,7 +56,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::new(POST, "/v1/definitions/{name}/rollback", "roll_back_definition", "Restore a version", rollback),
         Route::new(POST, "/v1/runs/{name}", "start_run", "Start a definition, or else a function", start)
             .tried_with(r#"{"goal": "clean up"}"#),
-        Route::new(POST, "/v1/jobs/{id}/rerun", "rerun_job", "Retry from a step, or with another input", rerun),
+        Route::new(POST, "/v1/jobs/{id}/rerun", "rerun_job", "Retry from a step, or with another input", rerun)
+            .tried_with(r#"{"from": "report"}"#),
         Route::new(POST, "/v1/events/{name}", "publish_event", "Start the definitions that read an event", publish)
             .tried_with(r#"{"order": 17}"#),
     ]
@@ -200,7 +201,7 @@ async fn start(
     let submitted = match asked.ask(Request::Definition(DefinitionRequest::Run(run.clone()))).await {
         Ok(Reply::Definition(DefinitionReply::Started(submitted))) => submitted,
         Ok(_) => return Err(Problem::unexpected()),
-        Err(problem) if problem.has_code(ErrorCode::NotFound) => call_offered(&asked, run).await?,
+        Err(problem) if problem.is(ErrorCode::NotFound) => call_offered(&asked, run).await?,
         Err(problem) => return Err(problem),
     };
     Ok(Called::after(&asked, submitted, how.wait_ms).await)
@@ -219,20 +220,23 @@ async fn call_offered(asked: &Asked, StartRun { name, input, idempotency_key, ..
     submit_one(asked, idempotency_key, job).await
 }
 
-/// Where a retry begins.
-#[derive(Deserialize, JsonSchema)]
+/// How a retry differs from the job that it repeats.
+#[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct FromQuery {
+struct Rerun {
     /// A step that runs again even if it has succeeded, as do all steps that wait for it.
     from: Option<String>,
+    /// Another input for everything that runs again.
+    input: Option<Value>,
 }
 
 async fn rerun(
     asked: Asked,
-    (JobAt(of), Query(query), Key(idempotency_key), RunInput(input)): (JobAt, Query<FromQuery>, Key, RunInput),
+    (JobAt(of), Key(idempotency_key), Maybe(Rerun { from, input })): (JobAt, Key, Maybe<Rerun>),
 ) -> Answer<Accepted> {
+    let input = input.map(|input| input.to_string().into_bytes().into());
     let job_id = if of.is_array() { asked.front().draw_array() } else { asked.front().draw_job() };
-    let retry = RetryRun { job_id, of, from: query.from, input, idempotency_key };
+    let retry = RetryRun { job_id, of, from, input, idempotency_key };
     ask_for!(asked, DefinitionRequest::Retry(retry), Started).map(Accepted)
 }
 

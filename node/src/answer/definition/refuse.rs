@@ -1,4 +1,4 @@
-//! Words for what is refused about definitions.
+//! Error messages for refused requests about definitions.
 
 use quorla_client::{Definition, DefinitionFault, ErrorBody, ErrorCode, check_short_name};
 use quorla_ledger::{
@@ -40,6 +40,10 @@ pub(crate) fn refused(attempt: &str, refusal: &DefinitionRefusal) -> ErrorBody {
         }
         DefinitionRefusal::StepIsUnknown { steps } => error(ErrorCode::NotFound, "the run has no step with this name")
             .hint(format!("Its steps are {}.", steps.join(", "))),
+        DefinitionRefusal::RunWasRetried { by } => {
+            error(ErrorCode::InvalidRequest, &format!("the run was retried already, as {by}"))
+                .hint(format!("Continue from there: quorla job retry {}", by.short()))
+        }
         DefinitionRefusal::StepHasRun { step } => {
             error(ErrorCode::InvalidRequest, &format!("the step {step} has `restart = never`, and has run already"))
                 .hint(format!("If it is safe to run it again, name it: quorla job retry JOB --from {step}"))

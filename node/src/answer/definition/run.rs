@@ -4,7 +4,7 @@ use quorla_client::{JobState as Shown, JobView, RunStepState, RunStepView};
 use quorla_ledger::{
     outcome::StopCause,
     record::{JobRecord, JobState},
-    run::{PlannedStep, RunProgress, Skip, StepProgress},
+    run::{Condition, PlannedStep, RunProgress, Skip, StepProgress},
 };
 
 use super::Told;
@@ -30,7 +30,7 @@ pub(crate) fn complete(reading: &Reading, record: &JobRecord, shown: &mut JobVie
         let is_earlier = job.as_ref().is_some_and(|job| job.submitted_ms < record.submitted_at.0);
         let reason = match is_left_out {
             true => Some("the run ended before it began".to_owned()),
-            false if is_earlier => Some("it succeeded in an earlier run".to_owned()),
+            false if is_earlier => Some("its result is from an earlier run".to_owned()),
             false => why_no_job(run, &plan, planned, step),
         };
         shown.run_steps.push(RunStepView { name: planned.name.clone(), state, reason, job });
@@ -55,7 +55,12 @@ fn why_no_job(run: &RunProgress, plan: &[PlannedStep], planned: &PlannedStep, st
         Some(Skip::RunStopped) => format!("the run {}", stopped(run)?),
         Some(Skip::EarlierFailed) => format!("{} did not succeed", awaited(StepProgress::went_wrong)?),
         Some(Skip::NoneFailed) => "it runs only after a failure".to_owned(),
-        Some(Skip::ConditionIsFalse) => format!("its condition on {} is false", planned.condition.as_ref()?.step),
+        Some(Skip::ConditionIsFalse) => match planned.condition.as_ref()? {
+            Condition { step, field: None, .. } => format!("its condition on {step} is false"),
+            Condition { step, field: Some(field), .. } => {
+                format!("its condition on {step} is false, or the result has no field {field}")
+            }
+        },
     })
 }
 

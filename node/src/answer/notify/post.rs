@@ -81,7 +81,7 @@ pub(super) fn secret_is_missing(name: &str) -> String {
 
 fn client() -> reqwest::Result<Client> {
     let agent = concat!("quorla/", env!("CARGO_PKG_VERSION"));
-    let builder = || Client::builder().no_proxy().redirect(Policy::none()).user_agent(agent);
+    let builder = || Client::builder().no_proxy().pool_max_idle_per_host(0).redirect(Policy::none()).user_agent(agent);
     builder().build().or_else(|error| {
         tracing::warn!(?error, "notifications over HTTPS will fail: install CA certificates, and restart the node");
         builder().tls_certs_only([]).build()

@@ -36,7 +36,7 @@ impl Reader<'_> {
             self.invalid("notify.hosts", format!("{host:?} is not of the form host, host:port or *.domain"));
         }
         let secret = self.text("notify.secret", "notify");
-        if let Err(error) = quorla_client::check_short_name("a secret", &secret) {
+        if let Err(error) = quorla_client::check_secret_name(&secret) {
             self.invalid("notify.secret", error.message);
         }
         NotifyConfig { hosts, secret }

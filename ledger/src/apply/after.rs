@@ -56,10 +56,11 @@ impl<R: Records> Transaction<'_, R> {
             return Some(record);
         };
         let now = self.now();
-        let (open, ended): (Vec<After>, Vec<After>) =
-            take(&mut extras.after).into_iter().partition(|after| self.hot().is_live(after.job));
-        extras.unmet = ended.iter().copied().find(|after| !self.is_met(*after));
-        let is_enough = open.is_empty() || (!ended.is_empty() && self.hot().defect.is(Defect::FirstDependencyIsEnough));
+        let awaited = extras.after.len();
+        let (open, unmet) = self.open_and_unmet(take(&mut extras.after));
+        extras.unmet = unmet;
+        let is_enough =
+            open.is_empty() || (open.len() < awaited && self.hot().defect.is(Defect::FirstDependencyIsEnough));
         if extras.unmet.is_some() {
             record.state = JobState::Cancelled { at: now };
         } else if is_enough {
@@ -77,9 +78,7 @@ impl<R: Records> Transaction<'_, R> {
     /// Opens a new or blocked array, unless it has to wait for a time or for other jobs, or is skipped.
     pub(super) fn open_array(&mut self, id: JobId, after: Vec<After>, not_before_ms: Option<u64>) {
         let now = self.now();
-        let (open, ended): (Vec<After>, Vec<After>) =
-            after.into_iter().partition(|after| self.hot().is_live(after.job));
-        let unmet = ended.into_iter().find(|after| !self.is_met(*after));
+        let (open, unmet) = self.open_and_unmet(after);
         let is_free = open.is_empty() && unmet.is_none();
         let until = not_before_ms.map(Millis).filter(|until| *until > now);
         self.hot_mut().set_awaited(id, open.iter().map(|after| after.job).collect());
@@ -94,6 +93,13 @@ impl<R: Records> Transaction<'_, R> {
         } else if is_free && until.is_none() {
             self.happen(Event::JobQueued(id));
         }
+    }
+
+    /// The jobs that have not ended, and the first one that has ended in another way than required.
+    fn open_and_unmet(&self, after: Vec<After>) -> (Vec<After>, Option<After>) {
+        let (open, ended): (Vec<After>, Vec<After>) =
+            after.into_iter().partition(|after| self.hot().is_live(after.job));
+        (open, ended.into_iter().find(|after| !self.is_met(*after)))
     }
 
     /// Whether a job or an array has ended in the required way.

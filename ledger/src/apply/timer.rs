@@ -123,8 +123,9 @@ impl JobRecord {
         Wish { job: self.id, rank: Rank::of(self), demand: &self.demand }
     }
 
-    /// A run that is being stopped has none: its steps with `when = "end"` may take longer.
-    fn job_deadline(&self) -> Option<Millis> {
+    /// The deadline of the whole job. A run that is being stopped has none: its steps with `when = "end"` may take longer.
+    #[must_use]
+    pub fn job_deadline(&self) -> Option<Millis> {
         let job_ms = self.timeouts.job_ms.filter(|_| self.run().is_none_or(|run| run.stop.is_none()));
         job_ms.map(|ms| self.submitted_at.after(Millis(ms)))
     }

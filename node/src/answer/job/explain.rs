@@ -217,7 +217,7 @@ fn deadlines(record: &JobRecord) -> Vec<JobDeadline> {
         JobState::Running(placed) => timeouts.attempt_ms.map(|ms| (JobTimeout::Attempt, placed.at.after(Millis(ms)))),
         _ => None,
     };
-    let whole = timeouts.job_ms.map(|ms| (JobTimeout::Job, record.submitted_at.after(Millis(ms))));
+    let whole = record.job_deadline().map(|at| (JobTimeout::Job, at));
     let shown = |(timeout, Millis(at_ms))| JobDeadline { timeout, at_ms };
     own.into_iter().chain(whole).map(shown).collect()
 }

@@ -154,7 +154,7 @@ impl Keeper {
     /// waiting for that, because a follower may need it.
     fn keep_snapshots(&mut self) {
         let appended_bytes = self.log.appended_bytes();
-        let is_due = appended_bytes.saturating_sub(self.snapshot_bytes) >= self.tuning.snapshot_log_bytes;
+        let is_due = appended_bytes.saturating_sub(self.snapshot_bytes) >= self.log_bytes_between_snapshots();
         let is_building = self.snapshot.as_ref().is_some_and(|task| !task.is_finished());
         if is_building || !(is_due || self.is_to_replace()) {
             return;
@@ -167,6 +167,12 @@ impl Keeper {
                 tracing::warn!(%error, "a snapshot failed, the log is kept");
             }
         }));
+    }
+
+    /// A snapshot reads the whole state. At a fixed distance, each entry would cost more the larger the state is.
+    fn log_bytes_between_snapshots(&self) -> u64 {
+        let newest = self.consensus.state().shared().shelf.newest();
+        newest.map_or(0, |newest| newest.manifest().bytes()).max(self.tuning.snapshot_log_bytes)
     }
 
     fn is_to_replace(&self) -> bool {

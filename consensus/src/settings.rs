@@ -32,7 +32,7 @@ pub struct Tuning {
     pub election_timeout_ms_min: u64,
     /// The leader's lease too.
     pub election_timeout_ms_max: u64,
-    /// A snapshot is built after so many bytes of log.
+    /// A snapshot is built after so many bytes of log, or as many as the last snapshot has, if that is more.
     pub snapshot_log_bytes: u64,
     /// Entries that stay in the log below a snapshot, for followers that are a little behind.
     pub log_entries_kept: u64,

@@ -15,7 +15,7 @@ pub mod agent;
 pub mod cgroup;
 mod children;
 pub mod environment;
-mod mask;
+pub mod mask;
 pub mod outcome;
 mod ring;
 pub mod spec;

@@ -49,7 +49,7 @@ use tokio::{
 
 use crate::{
     config::NotifyConfig,
-    endpoint::ClientPeer,
+    endpoint::{ClientPeer, JobPeer},
     front::Caller,
     gossip::Members,
     guard::SubmitGate,
@@ -208,6 +208,9 @@ impl Dispatch {
         match vouched {
             Vouched::Token(secret) => self.trust.holder_of(secret).await,
             Vouched::Job(requester) => self.trust.submitter_of(requester, Some(by.key)).await,
+            Vouched::JobWithSecrets(requester, values) => {
+                self.trust.job_client(JobPeer::new(requester, values), Some(by.key)).await
+            }
             Vouched::Certificate(shown) => {
                 let now = self.consensus.ledger_time();
                 passed_on(shown, by.cluster, &self.trust.ledger(), now).map(ClientPeer::certified)
@@ -258,8 +261,9 @@ impl Dispatch {
         }
     }
 
-    async fn do_request(&self, caller: &Caller, request: Request) -> Result<(u64, Reply), ErrorBody> {
+    async fn do_request(&self, caller: &Caller, mut request: Request) -> Result<(u64, Reply), ErrorBody> {
         permission::check(caller.peer.role, &request)?;
+        secret::hide::in_request(caller.peer.mask(), &mut request)?;
         let principal = caller.principal;
         match request {
             Request::Hello(hello) => self.welcome(caller, &hello),
@@ -294,7 +298,7 @@ impl Dispatch {
             Request::SubmitGraph(graph) => self.submit_graph(principal, graph).await,
             Request::Secret(request) => Box::pin(self.answer_secret(principal, request)).await,
             Request::Key(request) => self.answer_key(principal, request).await,
-            Request::Worker(WorkerRequest::Write(asked)) => self.write_output(principal, asked).await,
+            Request::Worker(WorkerRequest::Write(asked)) => self.write_output(caller, asked).await,
             Request::NodeInfo(query) => self.node_info(query).await,
             Request::LabelNode(asked) => self.label(principal, asked).await,
             Request::Trust(shown) => self.trusted(caller, shown).await,

@@ -45,7 +45,7 @@ use refusal::RefusalLog;
 use tls::Tls;
 
 pub use clients::{ClientConnection, ClientStreamError, ReplyWriter, RequestReader, client_stream};
-pub use entry::{Brings, ClientPeer, Entrant, Secret, Shown};
+pub use entry::{Brings, ClientPeer, Entrant, HeldSecrets, JobPeer, Secret, Shown};
 pub use error::{DialError, EndpointError};
 pub use refusal::Refusal;
 pub use routes::{

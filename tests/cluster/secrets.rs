@@ -45,6 +45,9 @@ async fn a_planted_secret_is_in_no_file_backup_log_or_answer() {
     assert_eq!(printed.stderr, "*** kQ7");
     assert!(run(&shell, &["job", "info", &job], "").await.done().contains("S=db"));
     check_answers(&trial, &job).await;
+    let mut leak = using("S=db", r#"quorla step leak -- echo "$S""#).to_vec();
+    leak.splice(2..2, ["--constraint", "ledger=no"]);
+    run(&shell, &leak, "").await.refused(125, &["contains the value of a secret"]);
 
     let root = trial.cluster.directory().to_owned();
     let backup = root.join("backup").display().to_string();

@@ -38,8 +38,8 @@ const FORCE: i32 = libc::SIGKILL;
 
 /// What lets the program of an attempt reach the cluster.
 pub trait Access: fmt::Debug + Send + Sync {
-    /// Opens it. These variables tell the program how to enter.
-    fn open(&self, job: JobId, fence: Fence) -> Vec<(String, String)>;
+    /// Opens it for an attempt that has these secrets. Returns the variables that tell the program how to connect.
+    fn open(&self, job: JobId, fence: Fence, secrets: Vec<SecretValue>) -> Vec<(String, String)>;
 
     /// The attempt is over.
     fn close(&self, fence: Fence);
@@ -83,14 +83,15 @@ impl Processes {
 
     /// Gives an attempt counted resources that no other one has, and access to the cluster. The ledger assigns no more resources
     /// than there are.
-    fn provide(&self, start: &Start) -> Provided {
+    fn provide(&self, start: &Start, secrets: &[(String, SecretValue)]) -> Provided {
         let (all, fence) = (Arc::clone(&self.chosen), start.order.fence);
         let mut others = all.lock().unwrap_or_else(PoisonError::into_inner);
         let chosen = start.work.counted_resources.choose(others.values());
         let mut variables: Vec<(String, String)> = chosen.variables().collect();
         others.insert(fence, chosen);
         drop(others);
-        variables.extend(self.access.open(start.order.job, fence));
+        let values = secrets.iter().map(|(_, value)| value.clone()).collect();
+        variables.extend(self.access.open(start.order.job, fence, values));
         Provided { all, access: Arc::clone(&self.access), fence, variables }
     }
 
@@ -100,7 +101,7 @@ impl Processes {
         node: &str,
         secrets: &[(String, SecretValue)],
     ) -> Result<Box<dyn Attempt>, ProcessError> {
-        let provided = self.provide(start);
+        let provided = self.provide(start, secrets);
         let attempt = match self.agent.run(spec(start, node, &provided.variables, secrets)) {
             Ok(attempt) => attempt,
             Err(error @ ProcessError::MakePipes(_)) => return Err(error),

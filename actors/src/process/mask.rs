@@ -1,8 +1,9 @@
 //! Replaces the values of secrets in a stream of output, however the stream is cut into writes.
 //!
-//! Only bytes that could be the beginning of a value are held back. An encoded value, such as base64, is not recognised.
+//! Only bytes that could be the beginning of a value are held back. A value is also recognised inside a JSON string, but
+//! not in other encodings, such as base64.
 
-use std::sync::Arc;
+use std::{fmt, sync::Arc};
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use quorla_api::SecretValue;
@@ -14,7 +15,7 @@ const LINE_BYTES_MIN: usize = 16;
 
 /// The masking of one stream. A clone made before the first write serves another stream.
 #[derive(Clone)]
-pub(super) struct Mask {
+pub struct Mask {
     /// The texts to hide, sorted.
     patterns: Arc<[Vec<u8>]>,
     searcher: AhoCorasick,
@@ -26,12 +27,13 @@ pub(super) struct Mask {
 
 impl Mask {
     /// `None` if there is nothing to hide.
-    pub(super) fn new<'v>(values: impl Iterator<Item = &'v SecretValue>) -> Option<Self> {
+    pub fn new<'v>(values: impl Iterator<Item = &'v SecretValue>) -> Option<Self> {
         let mut patterns: Vec<Vec<u8>> = Vec::new();
         // Shells drop the blanks around a value, and many programs change or escape its line breaks.
         for value in values.map(|value| value.expose().trim()).filter(|value| !value.is_empty()) {
             let lines = value.lines().map(str::trim).filter(|line| line.len() >= LINE_BYTES_MIN);
             patterns.extend(lines.chain([value]).map(Vec::from));
+            patterns.push(in_json(value).into_bytes());
         }
         if patterns.is_empty() {
             return None;
@@ -45,7 +47,7 @@ impl Mask {
     }
 
     /// Takes the next bytes of the stream, and returns what can be shown now.
-    pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<u8> {
+    pub fn push(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.held.extend_from_slice(bytes);
         let mut starts = self.held.len().saturating_sub(self.searcher.max_pattern_len())..self.held.len();
         let undecided = starts.find(|start| self.begins_longer_pattern(&self.held[*start..]));
@@ -53,8 +55,18 @@ impl Mask {
     }
 
     /// Ends the stream, and returns the rest.
-    pub(super) fn finish(mut self) -> Vec<u8> {
+    pub fn finish(mut self) -> Vec<u8> {
         self.release(self.held.len())
+    }
+
+    /// Masks bytes that are complete. `None` if they contain no secret.
+    pub fn apply(&self, bytes: &[u8]) -> Option<Vec<u8>> {
+        self.searcher.is_match(bytes).then(|| Self { held: bytes.to_vec(), replaced_bytes: 0, ..self.clone() }.finish())
+    }
+
+    /// Whether the bytes contain a secret of at least this length.
+    pub fn finds(&self, bytes: &[u8], secret_bytes_min: usize) -> bool {
+        self.searcher.find_overlapping_iter(bytes).any(|found| found.len() >= secret_bytes_min)
     }
 
     fn begins_longer_pattern(&self, bytes: &[u8]) -> bool {
@@ -87,6 +99,18 @@ impl Mask {
         self.held.drain(..end);
         shown
     }
+}
+
+impl fmt::Debug for Mask {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Mask")
+    }
+}
+
+/// The text as the client libraries write it inside a JSON string.
+fn in_json(text: &str) -> String {
+    let escapes = [('\\', r"\\"), ('"', r#"\""#), ('\n', r"\n"), ('\r', r"\r"), ('\t', r"\t")];
+    escapes.into_iter().fold(text.to_owned(), |text, (character, escaped)| text.replace(character, escaped))
 }
 
 #[cfg(test)]
@@ -139,6 +163,13 @@ mod tests {
         check(&["hunter2\n"], &["[hunter2]"], &["[***]", ""]);
         let value = "{\n  0123456789abcdef\n}\n";
         check(&[value], &[value, "{ 0123456789abcdef }"], &["***\n", "{ *** }", ""]);
+    }
+
+    #[test]
+    fn a_value_is_masked_inside_a_json_string() {
+        let mask = mask(&["a\"b\\c\nd"]);
+        assert_eq!(mask.apply(br#"{"p":"a\"b\\c\nd"}"#).unwrap(), br#"{"p":"***"}"#);
+        assert_eq!(mask.apply(b"abcd"), None);
     }
 
     proptest! {

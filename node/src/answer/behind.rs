@@ -39,7 +39,7 @@ impl Cluster {
     async fn pass_on(&self, remote: &RemoteLedger, caller: &Caller, request: &Request) -> Response {
         let vouched = match &caller.peer.shown {
             Shown::Token(secret) => Vouched::Token(secret.clone()),
-            Shown::Job(requester) => Vouched::Job(*requester),
+            Shown::Job(job) => Vouched::from(job),
             Shown::Certificate(_) | Shown::Member => {
                 return refused(ErrorCode::Denied, format!("{}: it takes a token", request.describe()));
             }

@@ -187,5 +187,5 @@ fn calendar(attempt: &str, schedule: &Schedule) -> Told<Calendar> {
 
 /// The job whose token the caller has shown.
 fn job_of(caller: &Caller) -> Option<JobId> {
-    if let Shown::Job(requester) = &caller.peer.shown { Some(requester.job) } else { None }
+    if let Shown::Job(job) = &caller.peer.shown { Some(job.requester.job) } else { None }
 }

@@ -1,5 +1,6 @@
 //! Sets, lists and removes secrets. A value is encrypted before it is proposed, and no answer contains one.
 
+pub(super) mod hide;
 mod http;
 
 use quorla_client::{

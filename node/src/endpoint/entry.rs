@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use quinn::Connection;
 use quinn::crypto::rustls::HandshakeData;
-use quorla_client::{ALPN as CLIENT_ALPN, ENTRY_ALPN, Token};
+use quorla_actors::process::mask::Mask;
+use quorla_client::{ALPN as CLIENT_ALPN, ENTRY_ALPN, SecretValue, Token};
 use quorla_ledger::ids::TokenId;
 use quorla_ledger::step::Requester;
 use quorla_ledger::token::TokenRole;
@@ -54,7 +55,25 @@ pub enum Shown {
     /// The certificate of a node that holds the ledger.
     Member,
     /// The token of a job that runs on this node, or on the one that passes its requests on.
-    Job(Requester),
+    Job(JobPeer),
+}
+
+/// The attempt whose program is the client.
+#[derive(Clone, Debug)]
+pub struct JobPeer {
+    /// Its job and fence.
+    pub requester: Requester,
+    /// The secrets that it got at its start, if any. They are hidden in what it sends.
+    pub secrets: Option<Arc<HeldSecrets>>,
+}
+
+/// The values of an attempt's secrets.
+#[derive(Debug)]
+pub struct HeldSecrets {
+    /// The values.
+    pub values: Vec<SecretValue>,
+    /// Finds them.
+    pub mask: Mask,
 }
 
 /// The secret of a token. It goes to members of the ledger only, which know its digest, and into no log.
@@ -170,7 +189,20 @@ impl fmt::Debug for Secret {
     }
 }
 
+impl JobPeer {
+    /// An attempt with these secrets.
+    pub fn new(requester: Requester, values: Vec<SecretValue>) -> Self {
+        Self { requester, secrets: Mask::new(values.iter()).map(|mask| Arc::new(HeldSecrets { values, mask })) }
+    }
+}
+
 impl ClientPeer {
+    /// Finds the secrets that the client has, if it is a job with secrets.
+    pub(crate) fn mask(&self) -> Option<&Mask> {
+        let Shown::Job(job) = &self.shown else { return None };
+        job.secrets.as_ref().map(|secrets| &secrets.mask)
+    }
+
     /// Whoever has a client's certificate may do everything.
     pub(crate) fn certified(certificate: PeerCertificate) -> Self {
         let (principal, name) = (certificate.key, certificate.name.clone());

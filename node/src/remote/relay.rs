@@ -16,6 +16,7 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
 use quinn::{RecvStream, SendStream, VarInt};
 use quorla_actors::sessions::Conversation;
+use quorla_client::SecretValue;
 use quorla_consensus::codec::{CodecError, decode, encode};
 use quorla_consensus::{Peer, TransportError};
 use quorla_ledger::step::Requester;
@@ -26,13 +27,13 @@ use tokio::time::timeout;
 
 use super::RemoteLedger;
 use crate::endpoint::{
-    ClientConnection, ClientStreamError, RELAY_CHANNEL, ReplyWriter, RequestReader, Secret, Shown, code,
+    ClientConnection, ClientStreamError, JobPeer, RELAY_CHANNEL, ReplyWriter, RequestReader, Secret, Shown, code,
 };
 use crate::frames::{FrameError, LENGTH_BYTES, length_prefix};
 use crate::metrics;
 
-/// A certificate is far smaller.
-const VOUCHED_BYTES_MAX: usize = 64 << 10;
+/// Has room for all secrets of a job.
+const VOUCHED_BYTES_MAX: usize = 1 << 20;
 /// How long a client's stream waits for a member to be found, and a member for the first word on one.
 const BEGIN_MAX: Duration = Duration::from_secs(3);
 /// Bytes of answers passed on at once.
@@ -47,6 +48,8 @@ pub enum Vouched {
     Token(Secret),
     /// The token of a job that runs on the node that passes it on.
     Job(Requester),
+    /// The same with the job's secrets, so that the member can hide them. The stored values may have changed since.
+    JobWithSecrets(Requester, Vec<SecretValue>),
 }
 
 /// Why a stream is not passed on, or no more.
@@ -85,7 +88,7 @@ impl RelayingConversation {
     async fn pass_streams_on(self, mut ending: watch::Receiver<bool>) {
         let vouched = match &self.connection.peer().shown {
             Shown::Token(secret) => Vouched::Token(secret.clone()),
-            Shown::Job(requester) => Vouched::Job(*requester),
+            Shown::Job(job) => Vouched::from(job),
             Shown::Certificate(_) | Shown::Member => Vouched::Certificate(self.connection.certificate()),
         };
         let (stop, mut streams) = (ending.clone(), FuturesUnordered::new());
@@ -197,6 +200,15 @@ async fn pass_answers(recv: &mut RecvStream, answers: &mut ReplyWriter) -> Resul
     }
     answers.finish();
     Ok(())
+}
+
+impl From<&JobPeer> for Vouched {
+    fn from(job: &JobPeer) -> Self {
+        match &job.secrets {
+            Some(secrets) => Self::JobWithSecrets(job.requester, secrets.values.clone()),
+            None => Self::Job(job.requester),
+        }
+    }
 }
 
 impl Vouched {

@@ -11,7 +11,7 @@ use std::{
 };
 
 use quorla_actors::kind::process::Access;
-use quorla_client::Token;
+use quorla_client::{SecretValue, Token};
 use quorla_ledger::{
     Ledger,
     ids::{Fence, JobId, NodeKey, RootId, TokenId},
@@ -22,7 +22,7 @@ use quorla_ledger::{
 use tokio::time::Instant;
 
 use crate::{
-    endpoint::{ClientPeer, Endpoint, Refusal, Shown},
+    endpoint::{ClientPeer, Endpoint, JobPeer, Refusal, Shown},
     identity::{KeyId, root_id},
 };
 
@@ -43,7 +43,7 @@ struct Shared {
     address: String,
     /// The same of its HTTP server.
     url: String,
-    held: Mutex<HashMap<TokenId, Requester>>,
+    held: Mutex<HashMap<TokenId, JobPeer>>,
     /// The root that clients of this node trust, and when it was looked up.
     root: Mutex<Option<(Instant, RootId)>>,
 }
@@ -66,30 +66,31 @@ impl JobTokens {
         known.map(|(_, root)| root)
     }
 
-    fn find(&self, token: TokenId) -> Option<Requester> {
-        self.held().get(&token).copied()
+    fn find(&self, token: TokenId) -> Option<JobPeer> {
+        self.held().get(&token).cloned()
     }
 
     fn holds(&self, requester: Requester) -> bool {
-        self.held().values().any(|held| *held == requester)
+        self.held().values().any(|held| held.requester == requester)
     }
 
-    fn held(&self) -> MutexGuard<'_, HashMap<TokenId, Requester>> {
+    fn held(&self) -> MutexGuard<'_, HashMap<TokenId, JobPeer>> {
         self.shared.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Access for JobTokens {
-    fn open(&self, job: JobId, fence: Fence) -> Vec<(String, String)> {
+    fn open(&self, job: JobId, fence: Fence, secrets: Vec<SecretValue>) -> Vec<(String, String)> {
         let Shared { address, url, .. } = &*self.shared;
         let Some(root) = self.root() else { return Vec::new() };
         let token = Token::draw(false, root.0, vec![address.clone()], None);
-        self.held().insert(TokenId(token.id()), Requester { job, fence });
+        let holder = JobPeer::new(Requester { job, fence }, secrets);
+        self.held().insert(TokenId(token.id()), holder);
         vec![("QUORLA_JOB_TOKEN".to_owned(), token.to_string()), ("QUORLA_JOB_URL".to_owned(), url.clone())]
     }
 
     fn close(&self, fence: Fence) {
-        self.held().retain(|_, requester| requester.fence != fence);
+        self.held().retain(|_, held| held.requester.fence != fence);
     }
 }
 
@@ -102,12 +103,21 @@ impl fmt::Debug for JobTokens {
 impl Trust {
     /// Who has the token of a job on this node; nothing, where no job here has it.
     pub(super) async fn job_with(&self, token: TokenId) -> Option<Result<ClientPeer, Refusal>> {
-        let requester = self.shared.parts.jobs.find(token)?;
+        let job = self.shared.parts.jobs.find(token)?;
         Some(match self.source().held() {
-            Some(_) => self.submitter_of(requester, None).await.ok_or(Refusal::Unavailable),
+            Some(_) => self.job_client(job, None).await.ok_or(Refusal::Unavailable),
             // The member that answers knows who submitted the job.
-            None => Ok(peer(requester, KeyId(token.0), TokenRole::Worker)),
+            None => Ok(ClientPeer {
+                shown: Shown::Job(job.clone()),
+                ..peer(job.requester, KeyId(token.0), TokenRole::Worker)
+            }),
         })
+    }
+
+    /// The program of an attempt as a client, with its secrets; `None` if the attempt does not run on that node.
+    pub async fn job_client(&self, job: JobPeer, by: Option<KeyId>) -> Option<ClientPeer> {
+        let submitter = self.submitter_of(job.requester, by).await?;
+        Some(ClientPeer { shown: Shown::Job(job), ..submitter })
     }
 
     /// Reads the submitter's identity; `None` if the attempt does not run on that node.
@@ -147,7 +157,7 @@ fn holds(record: &JobRecord, requester: Requester) -> bool {
 
 fn peer(requester: Requester, principal: KeyId, role: TokenRole) -> ClientPeer {
     let name = format!("job {}", requester.job);
-    ClientPeer { principal, name, role, shown: Shown::Job(requester) }
+    ClientPeer { principal, name, role, shown: Shown::Job(JobPeer { requester, secrets: None }) }
 }
 
 /// A server that listens on every address is reached on this machine's own.

@@ -75,8 +75,8 @@ impl Trust {
 
     /// Whether a client that was let in may stay, as far as this replica knows.
     pub fn lets_stay(&self, peer: &ClientPeer) -> bool {
-        match peer.shown {
-            Shown::Job(requester) => self.still_runs(requester),
+        match &peer.shown {
+            Shown::Job(job) => self.still_runs(job.requester),
             _ => may_stay(peer, &self.ledger(), |key| self.is_member(key)),
         }
     }

@@ -9,17 +9,21 @@ use std::{
 
 use quorla_actors::{
     output::{Recorder, Stream as Channel},
+    process::mask::Mask,
     workers::Desk,
 };
 use quorla_client::{
     CallWrite, ErrorBody, Reply, WriteOutput,
     limits::{SLOTS_MAX, WRITE_BYTES_MAX},
 };
-use quorla_ledger::ids::{Fence, Principal};
+use quorla_ledger::ids::Fence;
 use tokio::sync::{mpsc, oneshot};
 
 use super::gone;
-use crate::answer::{Dispatch, refuse::bounded};
+use crate::{
+    answer::{Dispatch, refuse::bounded},
+    front::Caller,
+};
 
 /// Pieces of one call that are not recorded yet. More have to wait.
 const PIECES_MAX: usize = 16;
@@ -45,7 +49,7 @@ struct Stream {
 impl Dispatch {
     pub(in crate::answer) async fn write_output(
         &self,
-        principal: Principal,
+        caller: &Caller,
         asked: WriteOutput,
     ) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "write the output of a call";
@@ -54,7 +58,7 @@ impl Dispatch {
         let longest = writes.iter().map(|write| write.bytes.len()).max().unwrap_or(0);
         let bounds = [("number of calls", writes.len(), most), ("number of bytes", longest, WRITE_BYTES_MAX)];
         bounded(attempt, &bounds).map_err(|error| error.hint("Send them in several requests."))?;
-        let desk = self.desk(principal, worker).ok_or_else(|| gone(attempt))?;
+        let desk = self.desk(caller.principal, worker).ok_or_else(|| gone(attempt))?;
         for write in writes {
             let CallWrite { job, fence, from, bytes, restarts, ends } = write;
             let fence = Fence(fence);
@@ -62,7 +66,12 @@ impl Dispatch {
                 if !desk.has(job, fence) {
                     continue;
                 }
-                self.streams.begin(fence, self.output.begin(job, fence), Arc::clone(&desk));
+                self.streams.begin(
+                    fence,
+                    self.output.begin(job, fence),
+                    caller.peer.mask().cloned(),
+                    Arc::clone(&desk),
+                );
             }
             self.streams.take(fence, from, bytes.into_bytes(), restarts).await;
             if ends {
@@ -94,16 +103,14 @@ impl Streams {
     }
 
     /// Records what comes until nothing follows, or the worker is gone.
-    fn begin(self: &Arc<Self>, fence: Fence, mut recorder: Recorder, desk: Arc<Desk>) {
+    fn begin(self: &Arc<Self>, fence: Fence, mut recorder: Recorder, mask: Option<Mask>, desk: Arc<Desk>) {
         let (sender, mut pieces) = mpsc::channel(PIECES_MAX);
         let (known, forgotten) = oneshot::channel();
         self.lock().insert(fence, Stream { written: 0, pieces: Some(sender), is_reported: false, _known: known });
         let streams = Arc::clone(self);
         tokio::spawn(async move {
             let recording = async {
-                while let Some((channel, bytes)) = pieces.recv().await {
-                    recorder.push(channel, bytes).await;
-                }
+                record(&mut pieces, &mut recorder, mask).await;
                 if let Err(reason) = recorder.finish().await {
                     tracing::warn!(reason, "the output of a call was not recorded");
                 }
@@ -155,6 +162,25 @@ impl Stream {
         }
         self.written = from + u64::try_from(known + bytes.len()).expect("a length fits 64 bits");
         Some(bytes)
+    }
+}
+
+/// Records pieces until nothing follows, without the secrets of the worker.
+async fn record(pieces: &mut mpsc::Receiver<Piece>, recorder: &mut Recorder, unused: Option<Mask>) {
+    let mut mask = unused.clone();
+    while let Some((channel, bytes)) = pieces.recv().await {
+        let shown = match (&mut mask, channel) {
+            (Some(mask), Channel::Stdout) => mask.push(&bytes),
+            // After a restart, what the mask holds back no longer counts.
+            _ => {
+                mask.clone_from(&unused);
+                bytes
+            }
+        };
+        recorder.push(channel, shown).await;
+    }
+    if let Some(mask) = mask {
+        recorder.push(Channel::Stdout, mask.finish()).await;
     }
 }
 

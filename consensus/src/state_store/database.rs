@@ -25,6 +25,13 @@ const BUFFER_BLOOM_RATIO: f64 = 0.02;
 /// Keys of most tables begin with the time, so that a new one belongs beside the last one of its table: the search in the
 /// write buffer begins there. Group and table are the first three bytes.
 const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.3";
+/// Most tables only grow at their end. If no file holds two tables, compaction moves the older files of such a table
+/// instead of writing them again.
+const FILES_BY_TABLE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=3}";
+/// Every flush touches all tables, so the first level is written again every few flushes. It must be small.
+const FIRST_LEVEL_BYTES: u64 = 16 << 20;
+/// Of the first level; each further level has files of twice the size.
+const FILE_BYTES: u64 = 4 << 20;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 const GENERATION: &str = "generation-";
 const CURRENT_STATE: &str = "CURRENT_STATE";
@@ -281,7 +288,11 @@ fn rocks_options(state: &StateOptions) -> Options {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_cache(&state.block_cache);
     blocks.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
-    let mut options = Options::default().get_options_from_string(INSERT_HINTS).expect("RocksDB knows this option");
+    let options = Options::default().get_options_from_string(format!("{INSERT_HINTS};{FILES_BY_TABLE}"));
+    let mut options = options.expect("RocksDB knows these options");
+    options.set_max_bytes_for_level_base(FIRST_LEVEL_BYTES);
+    options.set_target_file_size_base(FILE_BYTES);
+    options.set_target_file_size_multiplier(2);
     options.create_if_missing(true);
     options.set_block_based_table_factory(&blocks);
     options.set_compression_type(DBCompressionType::Lz4);

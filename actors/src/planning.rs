@@ -11,7 +11,7 @@ use quorla_ledger::{
     defect::Defect,
     ids::Fence,
     ledger::Ledger,
-    limits::{EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX, TIMERS_FIRED_MAX},
+    limits::{EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
     plan::{Plan, PlanCursor},
     record::MetaRecord,
     reply::Reply,
@@ -170,7 +170,7 @@ impl Planner {
             proposals.extend(command.map(|command| Proposal::new(Task::ExpireRevocations, command)));
         }
         if self.is_idle(Task::ExpireTokens) {
-            let tokens = ledger.trust().tokens().overdue(now, EXPIRED_RECORDS_MAX);
+            let tokens = ledger.trust().tokens().overdue(now, EXPIRED_TOKENS_MAX);
             let command = (!tokens.is_empty()).then_some(Command::ExpireTokens { tokens });
             proposals.extend(command.map(|command| Proposal::new(Task::ExpireTokens, command)));
         }

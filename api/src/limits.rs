@@ -262,3 +262,5 @@ pub const ADDRESSES_TOLD_MAX: usize = 16;
 pub const DEDUP_WINDOW_MS: u64 = 24 * 60 * 60 * 1000;
 /// How long a client goes on repeating one request, well inside the window.
 pub const RETRY_MS_MAX: u64 = DEDUP_WINDOW_MS / 2;
+/// Bytes of the person of a token: the longest e-mail address.
+pub const PERSON_BYTES_MAX: usize = 254;

@@ -34,8 +34,14 @@ pub enum Effect {
 pub enum Access {
     /// Every holder of a token.
     Anyone,
-    /// Clients and workers.
+    /// Clients, workers and operators; and viewers, if the request changes nothing.
     Clients,
+    /// The same without viewers, although the request changes nothing.
+    Submitters,
+    /// Operators and viewers.
+    Observers,
+    /// Only operators.
+    Operators,
     /// Only workers, because they see the inputs of others.
     Workers,
     /// Only nodes that join.
@@ -58,7 +64,7 @@ pub enum Answered {
     },
 }
 
-use Access::{Admins, Anyone, Clients, Nodes, Workers};
+use Access::{Admins, Anyone, Clients, Nodes, Observers, Operators, Submitters, Workers};
 use Answered::AtOnce;
 use Effect::{Changes, Repeatable};
 
@@ -134,24 +140,24 @@ impl Request {
             Self::WaitForNode(wait) => {
                 declared("wait_node", "look at a node's work", Repeatable, Clients, within(wait.timeout_ms, wait.read))
             }
-            Self::DrainNode(DrainNode { leaves: true, .. }) => {
+            Self::DrainNode(DrainNode { leaves: true, .. } | DrainNode { shrinks: true, .. }) => {
                 declared("drain_node", "let a node leave", Changes, Admins, AtOnce)
             }
             Self::DrainNode(DrainNode { draining: true, .. }) => {
-                declared("drain_node", "drain a node", Changes, Admins, AtOnce)
+                declared("drain_node", "drain a node", Changes, Operators, AtOnce)
             }
-            Self::DrainNode(_) => declared("drain_node", "undrain a node", Changes, Admins, AtOnce),
-            Self::LabelNode(_) => declared("label_node", "label a node", Changes, Admins, AtOnce),
+            Self::DrainNode(_) => declared("drain_node", "undrain a node", Changes, Operators, AtOnce),
+            Self::LabelNode(_) => declared("label_node", "label a node", Changes, Operators, AtOnce),
             Self::RemoveNode(_) => declared("remove_node", "remove a node", Changes, Admins, AtOnce),
 
             Self::Status => declared("cluster_status", "read the cluster's status", Repeatable, Clients, AtOnce),
-            Self::Members => declared("members", "list the members", Repeatable, Admins, AtOnce),
+            Self::Members => declared("members", "list the members", Repeatable, Observers, AtOnce),
             Self::SetVoters(_) => declared("set_voters", "set the number of voters", Changes, Admins, AtOnce),
-            Self::TransferLeader(_) => declared("transfer_leader", "transfer leadership", Changes, Admins, AtOnce),
+            Self::TransferLeader(_) => declared("transfer_leader", "transfer leadership", Changes, Operators, AtOnce),
             Self::MarkContentHash(_) => declared("mark_content_hash", "mark a content hash", Changes, Admins, AtOnce),
             Self::ContentHash(query) => {
                 let answered = Answered::Within { ms: query.timeout_ms, needs_majority: false };
-                declared("wait_content_hash", "read a content hash", Repeatable, Admins, answered)
+                declared("wait_content_hash", "read a content hash", Repeatable, Observers, answered)
             }
             Self::CopyLedger => declared("copy_ledger", "copy the ledger", Repeatable, Admins, AtOnce),
             Self::ReadCopy(_) => declared("read_copy", "read a copy of the ledger", Repeatable, Admins, AtOnce),
@@ -159,12 +165,12 @@ impl Request {
             Self::RenewCertificate(_) => {
                 declared("renew_certificate", "renew a certificate", Repeatable, Admins, AtOnce)
             }
-            Self::Authority => declared("authority", "read the state of the CA", Repeatable, Admins, AtOnce),
+            Self::Authority => declared("authority", "read the state of the CA", Repeatable, Observers, AtOnce),
             Self::RotateAuthority(_) => declared("rotate_authority", "rotate the CA", Changes, Admins, AtOnce),
             Self::AbortRotation => declared("abort_rotation", "abort the rotation of the CA", Changes, Admins, AtOnce),
             Self::RevokeKey(_) => declared("revoke_key", "revoke a key", Changes, Admins, AtOnce),
             Self::CreateToken(_) => declared("create_token", "create a token", Changes, Admins, AtOnce),
-            Self::Tokens => declared("list_tokens", "list the tokens", Repeatable, Admins, AtOnce),
+            Self::Tokens => declared("list_tokens", "list the tokens", Repeatable, Observers, AtOnce),
             Self::RevokeToken(_) => declared("revoke_token", "revoke a token", Changes, Admins, AtOnce),
         }
     }
@@ -192,15 +198,17 @@ impl Request {
     }
 }
 
-impl Access {
-    /// Whether a token with this role gives access.
+impl Operation {
+    /// Whether a token with this role may make the request. What is not listed here is denied.
     #[must_use]
     pub const fn permits(self, role: TokenRole) -> bool {
         match role {
             TokenRole::Admin => true,
-            TokenRole::Client => matches!(self, Anyone | Clients),
-            TokenRole::Worker => matches!(self, Anyone | Clients | Workers),
-            TokenRole::Node => matches!(self, Anyone | Nodes),
+            TokenRole::Client => matches!(self.access, Anyone | Clients | Submitters),
+            TokenRole::Worker => matches!(self.access, Anyone | Clients | Submitters | Workers),
+            TokenRole::Node => matches!(self.access, Anyone | Nodes),
+            TokenRole::Viewer => matches!((self.effect, self.access), (Repeatable, Anyone | Clients | Observers)),
+            TokenRole::Operator => matches!(self.access, Anyone | Clients | Submitters | Observers | Operators),
         }
     }
 }

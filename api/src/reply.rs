@@ -9,6 +9,7 @@ use crate::ids::JobId;
 use crate::key::KeyReply;
 use crate::queue::QueueReply;
 use crate::refusal::ErrorBody;
+use crate::role::TokenRole;
 use crate::secret::SecretReply;
 use crate::step::StepReply;
 use crate::view::{
@@ -148,6 +149,15 @@ pub struct Welcome {
     pub is_leader: bool,
     /// Client addresses of the cluster's nodes.
     pub addresses: Vec<String>,
+    /// The caller's name: the person of its token, else the name of its token or certificate. None from older servers.
+    #[serde(default)]
+    pub name: Option<String>,
+    /// What the caller may do. None from older servers.
+    #[serde(default)]
+    pub role: Option<TokenRole>,
+    /// The cluster's name. None from older servers.
+    #[serde(default)]
+    pub cluster_name: Option<String>,
 }
 
 /// A job is accepted: on fsynced disk on a majority.

@@ -16,6 +16,10 @@ pub enum TokenRole {
     Node,
     /// Everything that a client may do, and run functions. A worker sees the inputs of the calls that it runs.
     Worker,
+    /// See everything except secrets and copies of the ledger, and change nothing.
+    Viewer,
+    /// Everything that a client may do or a viewer may see; and drain and label nodes, and transfer leadership.
+    Operator,
 }
 
 impl TokenRole {
@@ -27,6 +31,8 @@ impl TokenRole {
             Self::Client => "client",
             Self::Node => "node",
             Self::Worker => "worker",
+            Self::Viewer => "viewer",
+            Self::Operator => "operator",
         }
     }
 }

@@ -110,7 +110,7 @@ impl SecretRequest {
     #[must_use]
     pub const fn operation(&self) -> Operation {
         let (name, attempt, effect, access) = match self {
-            Self::List(_) => ("list_secrets", "list the secrets", Effect::Repeatable, Access::Clients),
+            Self::List(_) => ("list_secrets", "list the secrets", Effect::Repeatable, Access::Submitters),
             Self::Set(_) => ("set_secret", "set a secret", Effect::Changes, Access::Admins),
             Self::Remove(_) => ("remove_secret", "remove a secret", Effect::Changes, Access::Admins),
         };

@@ -1,7 +1,7 @@
 //! `quorla token`: manages tokens, which give access without a certificate.
 
 use clap::{Args, Subcommand, ValueEnum};
-use quorla_client::{Token, TokenRole, TokenTerms, TokenView};
+use quorla_client::{Token, TokenOptions, TokenRole, TokenTerms, TokenView};
 use serde_json::json;
 
 use crate::exit::Exit;
@@ -44,14 +44,21 @@ pub(crate) struct Create {
     /// Revoke and replace the token that has this name; it can't be the one that you are logged in with
     #[arg(long, requires = "name")]
     replace: bool,
+    /// Person who holds the token, such as an e-mail address; shown instead of the token's name
+    #[arg(long, value_name = "PERSON")]
+    person: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Role {
+    /// View everything except secrets, and change nothing
+    Viewer,
     /// Manage jobs, arrays and queues, and view nodes
     Client,
     /// The same, and run functions as a worker, which sees the input of all callers
     Worker,
+    /// What clients and viewers may, and drain and label nodes, and transfer leadership
+    Operator,
     /// Everything
     Admin,
 }
@@ -66,16 +73,18 @@ pub(crate) struct Revoke {
 pub(crate) async fn run(command: TokenCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let Connected { client, profile, .. } = session.connect().await?;
     match command {
-        TokenCommand::Create(Create { name, expires, role, replace }) => {
+        TokenCommand::Create(Create { name, expires, role, replace, person }) => {
             let role = match role {
                 Role::Client => TokenRole::Client,
                 Role::Worker => TokenRole::Worker,
                 Role::Admin => TokenRole::Admin,
+                Role::Viewer => TokenRole::Viewer,
+                Role::Operator => TokenRole::Operator,
             };
             let terms = TokenTerms { name, replaces: replace, ..terms_of(role, Some(expires)) };
             // Requested first: after the token is created, nothing may fail before it is shown.
             let cluster = client.welcome().await?.cluster_id;
-            let (token, view) = client.create_token(terms).await?;
+            let (token, view) = client.create_token_with(terms, TokenOptions { person }).await?;
             let made = Made { token, view, cluster, profile: Some(profile) };
             print(&made, "its holder logs in with: quorla login TOKEN", output)
         }
@@ -128,7 +137,7 @@ fn until(token: &TokenView) -> String {
 }
 
 fn rows(tokens: &[TokenView], until: impl Fn(&TokenView) -> String) -> Document {
-    let mut table = Table::new(["NAME", "ROLE", "SINCE", "UNTIL", "NODE"]);
+    let mut table = Table::new(["NAME", "ROLE", "SINCE", "UNTIL", "NODE", "PERSON"]);
     for token in tokens {
         table.row([
             token.name.clone(),
@@ -136,6 +145,7 @@ fn rows(tokens: &[TokenView], until: impl Fn(&TokenView) -> String) -> Document 
             date(token.since_ms),
             until(token),
             token.node.clone().unwrap_or_else(|| "-".to_owned()),
+            token.person.clone().unwrap_or_else(|| "-".to_owned()),
         ]);
     }
     Document { json: json(&tokens), table, ids: tokens.iter().map(|token| token.name.clone()).collect() }

@@ -30,7 +30,7 @@ pub use follow::{Follow, FollowFrom, Followed};
 pub(crate) use functions::calling;
 pub use members::RemovalTerms;
 pub use queues::PauseTerms;
-pub use tokens::TokenTerms;
+pub use tokens::{TokenOptions, TokenTerms};
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

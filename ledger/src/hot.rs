@@ -35,6 +35,7 @@ use crate::{
     ids::{JobId, NodeId},
     notification::Notifications,
     outcome::StopCause,
+    principal::Principals,
     queues::QueueCounts,
     record::{Ends, JobRecord, JobState, Pause, Placed},
     trust::Trust,
@@ -54,6 +55,7 @@ pub(crate) struct Hot {
     pub(crate) dependents: Dependents,
     pub(crate) definitions: Definitions,
     pub(crate) notifications: Notifications,
+    pub(crate) principals: Principals,
     /// Shared with whoever looks: it changes seldom, and is then another one.
     pub(crate) trust: Arc<Trust>,
     /// How many storages are to vote.

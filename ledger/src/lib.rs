@@ -25,6 +25,7 @@ pub mod notification;
 pub mod outcome;
 mod place;
 pub mod plan;
+pub mod principal;
 pub mod question;
 pub mod queues;
 pub mod record;

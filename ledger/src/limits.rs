@@ -308,6 +308,10 @@ pub const CERTIFICATE_LIFE_MAX: Millis = Millis(366 * 24 * 3_600 * 1_000);
 pub const REVOKED_FOR_MAX: Millis = Millis(CERTIFICATE_LIFE_MAX.0 + 24 * 3_600 * 1_000);
 /// Tokens that have neither expired nor been revoked; a further one is refused.
 pub const TOKENS_MAX: usize = 1_024;
+/// Tokens that one command expires. Each takes up to three records.
+pub const EXPIRED_TOKENS_MAX: usize = 320;
+/// Records of each kind of principal without a token.
+pub const PRINCIPALS_KEPT_MAX: usize = 16_384;
 
 /// Lease of a node over its attempts.
 pub const LEASE_TTL: Millis = Millis(10_000);

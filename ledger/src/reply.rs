@@ -8,6 +8,7 @@ use crate::{
     record::JobState,
     secret::{SecretOutcome, SecretRefusal},
     spec::{Lack, check::SpecFault},
+    token::TokenRefusal,
     units::Millis,
 };
 
@@ -348,6 +349,8 @@ pub enum Refusal {
     Definition(DefinitionRefusal),
     /// A refusal about secrets.
     Secret(SecretRefusal),
+    /// A refusal about a token.
+    Token(TokenRefusal),
 }
 
 /// Why a node cannot take a job now.

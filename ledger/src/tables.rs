@@ -4,7 +4,7 @@
 
 mod definitions;
 
-use crate::ids::{Fence, JobId, KeyId, NodeId, StorageId, TokenId};
+use crate::ids::{Fence, JobId, KeyId, NodeId, Principal, StorageId, TokenId};
 use crate::key::FunctionKey;
 use crate::units::Millis;
 
@@ -107,6 +107,8 @@ pub enum Table {
     Notifications = b'O',
     /// A list of [`crate::notification::NotificationTry`] by job id, once no further try follows.
     NotificationTries = b'R',
+    /// [`crate::principal::PrincipalRecord`] by principal.
+    Principals = b'I',
 }
 
 /// The key of the one meta record.
@@ -285,6 +287,11 @@ pub fn secret(name: &str) -> Vec<u8> {
 /// Key of a token.
 pub fn token(token: TokenId) -> Vec<u8> {
     Table::Tokens.key(&[&token.0])
+}
+
+/// Key of a principal without a token.
+pub fn principal(principal: Principal) -> Vec<u8> {
+    Table::Principals.key(&[&principal.0])
 }
 
 /// Key of the head of a list of steps.

@@ -32,6 +32,9 @@ pub struct Token {
     pub until: Option<Millis>,
     /// The node that was certified for it.
     pub joined: Option<JoinedNode>,
+    /// The person who holds it.
+    #[serde(default)]
+    pub person: Option<String>,
 }
 
 /// The one node that a token is for once it was redeemed (R27).
@@ -51,7 +54,20 @@ pub struct Tokens {
     ends: BTreeSet<(Millis, TokenId)>,
 }
 
+/// Why a command about a token, or of its holder, is refused.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TokenRefusal {
+    /// The person is empty, too long, or has a control character.
+    PersonIsInvalid,
+}
+
 impl Token {
+    /// The name under which its holder is shown.
+    #[must_use]
+    pub fn holder_name(&self) -> &str {
+        self.person.as_ref().unwrap_or(&self.name)
+    }
+
     /// Whether its time is over.
     #[must_use]
     pub fn is_over(&self, now: Millis) -> bool {

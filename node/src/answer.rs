@@ -283,7 +283,7 @@ impl Dispatch {
             Request::MarkContentHash(_) => self.mark_content_hash().await,
             Request::ContentHash(query) => self.content_hash(query).await,
             Request::Explain(query) => self.explain(query).await,
-            Request::DrainNode(asked) => self.drain(principal, asked).await,
+            Request::DrainNode(asked) => self.drain(caller, asked).await,
             Request::WaitForNode(wait) => self.wait_for_node(wait).await,
             Request::Follow(query) => self.follow_output(query).await,
             Request::SubmitArray(submit) => self.submit_array(principal, *submit).await,

@@ -5,6 +5,7 @@
 //! that waiting never stops submitting. Upholds that a malformed frame ends its stream and nothing else.
 
 mod credit;
+mod older;
 mod relayed;
 
 use std::{
@@ -182,8 +183,12 @@ impl<'d> Answerer<'d> {
     async fn answer(&self, admitted: Admitted) -> (u64, Encoded) {
         let version = self.version.load(Ordering::Relaxed);
         let body = match admitted.request {
-            Ok(request) => self.dispatch.answer(&self.caller, request, |response| encode(version, &response)).await,
-            Err(error) => encode(version, &Response { applied_index: 0, outcome: Err(error) }),
+            Ok(request) => {
+                self.dispatch
+                    .answer(&self.caller, request, |response| encode(version, older::adapted(version, response)))
+                    .await
+            }
+            Err(error) => encode(version, Response { applied_index: 0, outcome: Err(error) }),
         };
         (admitted.id, body)
     }
@@ -208,8 +213,8 @@ fn gather(
     Ok(())
 }
 
-fn encode(version: u16, response: &Response) -> Encoded {
-    encode_body_for(version, response).or_else(|error| {
+fn encode(version: u16, response: Response) -> Encoded {
+    encode_body_for(version, &response).or_else(|error| {
         let outcome =
             Err(ErrorBody::new(ErrorCode::FrameTooLarge, format!("answer a request: {error}"))
                 .hint("Ask for fewer rows."));

@@ -18,6 +18,10 @@ pub struct CreateToken {
     pub life_ms: Option<u64>,
     /// Whether it takes the place of the one with its name, if there is one.
     pub replaces: bool,
+    /// The person who holds it, such as an e-mail address. It is shown instead of the token's name, and several tokens can
+    /// have the same. At most `limits::PERSON_BYTES_MAX`, without control characters.
+    #[serde(default)]
+    pub person: Option<String>,
 }
 
 /// Let a token be of no use from now on, and close its connections.

@@ -19,6 +19,9 @@ pub struct TokenView {
     pub by: Option<String>,
     /// The node that was certified for it.
     pub node: Option<String>,
+    /// The person who holds it.
+    #[serde(default)]
+    pub person: Option<String>,
 }
 
 /// A token that was made, with what its text needs beside the secret.

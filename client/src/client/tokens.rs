@@ -21,15 +21,35 @@ pub struct TokenTerms {
     pub replaces: bool,
 }
 
+/// More settings of a new token. They need a cluster whose nodes all know them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TokenOptions {
+    /// The person who holds it, such as an e-mail address. It is shown instead of the token's name.
+    pub person: Option<String>,
+}
+
 impl Client {
     /// Makes a token. Its secret is drawn here and is in the answer of this call only: the cluster knows its digest.
     ///
     /// # Errors
     /// [`Error::Refused`] when another token has the name, or there are too many; as every mutating call.
     pub async fn create_token(&self, terms: TokenTerms) -> Result<(Token, TokenView), Error> {
+        self.create_token_with(terms, TokenOptions::default()).await
+    }
+
+    /// The same, with more settings.
+    ///
+    /// # Errors
+    /// As [`Self::create_token`]; and with `version_unsupported` while a node runs a version that lacks them.
+    pub async fn create_token_with(
+        &self,
+        terms: TokenTerms,
+        options: TokenOptions,
+    ) -> Result<(Token, TokenView), Error> {
         let secret = Secret::draw();
+        let TokenOptions { person } = options;
         let TokenTerms { name, role, life_ms, replaces } = terms;
-        let create = Request::CreateToken(CreateToken { id: hex(&secret.id()), name, role, life_ms, replaces });
+        let create = Request::CreateToken(CreateToken { id: hex(&secret.id()), name, role, life_ms, replaces, person });
         let created: Result<Box<CreatedToken>, Error> = call_for!(self, create.clone(), None, Reply::TokenCreated);
         let CreatedToken { token, authority, addresses } = *created?;
         let authority = from_hex(&authority).ok_or_else(|| super::foreign(&create))?;

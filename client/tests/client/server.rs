@@ -210,6 +210,9 @@ impl Serve {
     fn welcome(&self) -> Welcome {
         let leader = self.leader.lock().unwrap().clone();
         Welcome {
+            name: None,
+            role: None,
+            cluster_name: None,
             version: 1,
             cluster_id: "test".into(),
             node: self.address.clone(),

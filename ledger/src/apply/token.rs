@@ -5,16 +5,20 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use quorla_api::limits::PERSON_BYTES_MAX;
+
 use crate::{
     apply::{Outcome, transaction::Transaction},
     command::{CreateToken, RedeemToken},
-    ids::{KeyId, NodeKey, TokenId},
+    ids::{KeyId, NodeKey, Principal, TokenId},
     ledger::Records,
-    limits::{EXPIRED_RECORDS_MAX, Limit, TOKENS_MAX},
+    limits::{EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, Limit, TOKENS_MAX},
+    principal::PrincipalRecord,
     reply::{Refusal, Reply},
     spec::check::{self, within},
     tables,
-    token::{ADMIN, JoinedNode, Token, TokenRole},
+    token::{ADMIN, JoinedNode, Token, TokenRefusal, TokenRole},
+    version::RECORDS_PEOPLE,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -24,7 +28,7 @@ impl<R: Records> Transaction<'_, R> {
         if tokens.find(create.id).is_some() {
             return Ok(Reply::TokenCreated);
         }
-        let CreateToken { id, name, role, by, life, replaces } = create;
+        let CreateToken { id, name, role, by, life, replaces, person } = create;
         let former = tokens.named(&name).map(|token| token.id);
         if former.is_some() && !replaces {
             return Err(Refusal::TokenNameIsTaken);
@@ -36,14 +40,14 @@ impl<R: Records> Transaction<'_, R> {
             self.remove_token(former);
         }
         let (at, until) = (self.now(), life.map(|life| self.now().after(life)));
-        self.save_token(Token { id, name, role, by, at, until, joined: None });
+        self.save_token(Token { id, name, role, by, at, until, joined: None, person });
         Ok(Reply::TokenCreated)
     }
 
     /// The token of whoever founds the cluster.
     pub(crate) fn create_admin_token(&mut self, id: TokenId) {
         let (name, role, at) = (ADMIN.to_owned(), TokenRole::Admin, self.now());
-        self.save_token(Token { id, name, role, by: None, at, until: None, joined: None });
+        self.save_token(Token { id, name, role, by: None, at, until: None, joined: None, person: None });
     }
 
     /// R27: the first key that a token is redeemed with is the only one.
@@ -75,7 +79,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     pub(crate) fn expire_tokens(&mut self, ids: &[TokenId]) -> Outcome {
-        if ids.len() > EXPIRED_RECORDS_MAX {
+        if ids.len() > if self.knows(RECORDS_PEOPLE) { EXPIRED_TOKENS_MAX } else { EXPIRED_RECORDS_MAX } {
             return Err(Refusal::CommandIsTooLarge);
         }
         let (now, tokens) = (self.now(), self.hot().trust.tokens());
@@ -104,12 +108,27 @@ impl<R: Records> Transaction<'_, R> {
         works || joining.any(|joined| joined.name == name && joined.key != key)
     }
 
+    pub(super) fn save_principal(&mut self, record: PrincipalRecord) {
+        if let Some(oldest) = self.hot().principals.displaced_by(&record) {
+            self.delete(tables::principal(oldest));
+            self.hot_mut().principals.forget(oldest);
+        }
+        self.put(tables::principal(record.principal), &record);
+        self.hot_mut().principals.put(record);
+    }
+
     fn save_token(&mut self, token: Token) {
         self.put(tables::token(token.id), &token);
         Arc::make_mut(&mut self.hot_mut().trust).tokens_mut().put(token);
     }
 
     fn remove_token(&mut self, id: TokenId) {
+        let token = self.hot().trust.tokens().find(id).expect("the caller looked");
+        let (principal, name, role) = (Principal(id.0), token.holder_name().to_owned(), token.role);
+        // Nodes and viewers leave nothing behind that names them.
+        if !matches!(role, TokenRole::Node | TokenRole::Viewer) && self.knows(RECORDS_PEOPLE) {
+            self.save_principal(PrincipalRecord { principal, name, role: Some(role), at: self.now() });
+        }
         self.delete(tables::token(id));
         Arc::make_mut(&mut self.hot_mut().trust).tokens_mut().forget(id);
     }
@@ -117,7 +136,16 @@ impl<R: Records> Transaction<'_, R> {
 
 /// Everything about a new token that needs no state.
 pub(crate) fn check(create: &CreateToken) -> Result<(), Refusal> {
-    let checked =
-        check::name(&create.name).and_then(|()| create.life.map_or(Ok(()), |life| within(Limit::SpanMs, life.0)));
-    checked.map_err(Refusal::SpecIsInvalid)
+    create.person.as_deref().map_or(Ok(()), check_person)?;
+    // Only a token with a person can have such a name: older versions refuse it, and can't read that command (R8).
+    let is_address = create.person.as_ref() == Some(&create.name) && create.name.contains('@');
+    if !is_address {
+        check::name(&create.name).map_err(Refusal::SpecIsInvalid)?;
+    }
+    create.life.map_or(Ok(()), |life| within(Limit::SpanMs, life.0)).map_err(Refusal::SpecIsInvalid)
+}
+
+pub(super) fn check_person(person: &str) -> Result<(), Refusal> {
+    let is_valid = (1..=PERSON_BYTES_MAX).contains(&person.len()) && !person.chars().any(char::is_control);
+    if is_valid { Ok(()) } else { Err(Refusal::Token(TokenRefusal::PersonIsInvalid)) }
 }

@@ -49,6 +49,9 @@ pub struct CreateToken {
     pub life: Option<Millis>,
     /// Whether it takes the place of the one with its name, if there is one.
     pub replaces: bool,
+    /// The person who holds it.
+    #[serde(default)]
+    pub person: Option<String>,
 }
 
 /// See [`super::Command::RedeemToken`]. Idempotent by what it is: the same key again gets the same answer.

@@ -44,6 +44,7 @@ impl Ledger {
         visit(tables, Table::Revocations, |record: Revocation| trust.put(record))?;
         visit(tables, Table::Tokens, |token: Token| trust.tokens_mut().put(token))?;
         ledger.hot.trust = Arc::new(trust);
+        visit(tables, Table::Principals, |record| ledger.hot.principals.put(record))?;
         visit(tables, Table::Nodes, |record: NodeRecord| ledger.hot.nodes.put(record))?;
         visit(tables, Table::Departed, |record: DepartedRecord| ledger.hot.nodes.depart(record))?;
         visit(tables, Table::Queues, |record: QueueRecord| ledger.hot.pause_queue(&record.name, Some(record.pause)))?;

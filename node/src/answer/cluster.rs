@@ -46,6 +46,9 @@ impl Dispatch {
             // Whoever asks through another node has the way to the leader before it.
             is_leader: status.is_leader() && !caller.is_relayed,
             addresses: addresses_told(self.about.key, &self.members.borrow(), &status),
+            name: Some(caller.peer.name.clone()),
+            role: Some(caller.peer.role),
+            cluster_name: Some(self.about.cluster_name.clone()),
         };
         Ok((self.applied_index(), Reply::Welcome(welcome)))
     }

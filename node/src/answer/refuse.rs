@@ -204,6 +204,7 @@ fn explain_trust(refusal: &Refusal) -> (ErrorCode, String) {
             ErrorCode::Denied,
             format!("the token was used for the node {node}, which has another key; each is for one node"),
         ),
+        Refusal::Token(refusal) => super::trust::token::explain(refusal),
         Refusal::TokenNameIsTaken => (ErrorCode::InvalidRequest, "another token has this name".into()),
         Refusal::TokensAreExhausted => {
             (ErrorCode::Overloaded, format!("there are {TOKENS_MAX} tokens, which is the most there may be"))

@@ -1,6 +1,6 @@
 //! What clients ask about trust: their own certificate, the roots of the cluster's, and keys that are refused.
 
-mod token;
+pub(super) mod token;
 
 use std::collections::BTreeMap;
 use std::time::Duration;

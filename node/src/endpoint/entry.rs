@@ -37,7 +37,7 @@ const JUDGING_MAX: Duration = Duration::from_secs(5);
 pub struct ClientPeer {
     /// Whose requests these are: SHA-256 of its public key, or of its token's secret.
     pub principal: KeyId,
-    /// A name for logs.
+    /// The name under which it is shown.
     pub name: String,
     /// What it may do.
     pub role: TokenRole,

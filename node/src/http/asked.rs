@@ -85,10 +85,10 @@ impl Asked {
         })
     }
 
-    /// The node's configuration, for administrators.
+    /// The node's configuration, for administrators, operators and viewers.
     pub(crate) fn config(&self) -> Result<Value, Problem> {
-        if self.caller.peer.role != TokenRole::Admin {
-            let message = "read the configuration: it is for administrators";
+        if !matches!(self.caller.peer.role, TokenRole::Admin | TokenRole::Operator | TokenRole::Viewer) {
+            let message = "read the configuration: it is for administrators, operators and viewers";
             return Err(ErrorBody::new(ErrorCode::Denied, message).into());
         }
         Ok(self.gateway.parts.config.clone())

@@ -143,11 +143,7 @@ fn submitter(ledger: &Ledger, requester: Requester, by: Option<KeyId>) -> Option
         let node = record.state.placed().and_then(|placed| ledger.node(placed.node));
         node.is_some_and(|node| node.record().key == NodeKey(key.0))
     };
-    // Whoever may only submit jobs gets no other rights by submitting one.
-    let role = match ledger.trust().tokens().find(TokenId(record.principal.0)) {
-        Some(token) if token.role == TokenRole::Client => TokenRole::Client,
-        _ => TokenRole::Worker,
-    };
+    let role = ledger.role_of_jobs(record.principal);
     by.is_none_or(runs_there).then(|| peer(requester, KeyId(record.principal.0), role))
 }
 

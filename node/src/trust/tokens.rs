@@ -151,7 +151,8 @@ fn may_stay(peer: &ClientPeer, ledger: &LedgerTrust, is_member: impl Fn(&KeyId) 
 
 /// Who enters with this token.
 pub(crate) fn holder(token: Token, secret: Secret) -> ClientPeer {
-    ClientPeer { principal: KeyId(token.id.0), name: token.name, role: token.role, shown: Shown::Token(secret) }
+    let name = token.holder_name().to_owned();
+    ClientPeer { principal: KeyId(token.id.0), name, role: token.role, shown: Shown::Token(secret) }
 }
 
 #[cfg(test)]
@@ -169,7 +170,7 @@ mod tests {
     fn a_client_stays_while_what_it_has_shown_is_good() {
         let secret: Secret = decode(&[7; 32]).unwrap();
         let (id, role) = (secret.token(), TokenRole::Admin);
-        let create = CreateToken { id, name: "ci".into(), role, by: None, life: None, replaces: false };
+        let create = CreateToken { id, name: "ci".into(), role, by: None, life: None, replaces: false, person: None };
         let root = NewRoot { id: RootId([1; 32]), certificate: vec![], cross: None, wrapped_key: vec![] };
         let [with, without] =
             [vec![Command::CreateToken(create)], vec![]].map(|commands| ledger_of(root.clone(), commands));

@@ -302,6 +302,7 @@ fn about_trust() -> Vec<Command> {
             root: Some(root(None)),
         }),
         Command::CreateToken(CreateToken {
+            person: None,
             id: TokenId([7; 32]),
             name: "ci".into(),
             role: TokenRole::Client,

@@ -59,6 +59,7 @@ fn name(table: Table) -> &'static str {
         Table::Keyring => "Keyring",
         Table::Notifications => "Notifications",
         Table::NotificationTries => "NotificationTries",
+        Table::Principals => "Principals",
     }
 }
 

@@ -57,6 +57,7 @@ fn revocation() -> Revocation {
 
 fn token(role: TokenRole) -> Token {
     Token {
+        person: None,
         id: TokenId([7; 32]),
         name: "ci".into(),
         role,

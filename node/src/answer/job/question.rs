@@ -6,6 +6,7 @@ use quorla_client::{
 };
 use quorla_ledger::{
     command::{self, Command},
+    ids::TokenId,
     question as ledger, reply,
     units::Millis,
 };
@@ -60,8 +61,10 @@ impl Dispatch {
         }
         let reading = self.read(attempt, ReadLevel::Linearizable).await?;
         let Some(record) = reading.job(job)? else { return Err(refuse::unknown_job(attempt, job)) };
+        let token = self.trust.ledger().tokens().find(TokenId(caller.principal.0)).map(|token| token.name.clone());
+        let is_caller = |name: &String| *name == caller.peer.name || Some(name) == token.as_ref();
         match record.question() {
-            Some(asked) if !asked.answered_by.is_empty() && !asked.answered_by.contains(&caller.peer.name) => {
+            Some(asked) if !asked.answered_by.is_empty() && !asked.answered_by.iter().any(is_caller) => {
                 denied(format!("only holders of these tokens may: {}", asked.answered_by.join(", ")))
             }
             _ => Ok(()),

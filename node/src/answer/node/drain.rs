@@ -3,26 +3,29 @@
 use std::time::Duration;
 
 use quorla_client::{
-    DrainNode, DrainView, ErrorBody, ErrorCode, NodeWait, NodeWork, ReadLevel, Reply,
+    DrainNode, DrainView, ErrorBody, ErrorCode, NodeWait, NodeWork, ReadLevel, Reply, TokenRole,
     limits::{NAME_BYTES_MAX, WAIT_MS_MAX},
     nearest,
 };
 use quorla_ledger::{
-    Command, command,
-    ids::{NodeId, NodeKey, Principal},
+    Command, Ledger, command,
+    ids::{NodeId, NodeKey},
     record::{Drain, NodeRecord},
     reply,
     units::Millis,
 };
 use tokio::time::{Instant, timeout_at};
 
-use crate::answer::{
-    Dispatch,
-    refuse::{self, bounded},
+use crate::{
+    answer::{
+        Dispatch,
+        refuse::{self, bounded},
+    },
+    front::Caller,
 };
 
 impl Dispatch {
-    pub(crate) async fn drain(&self, principal: Principal, asked: DrainNode) -> Result<(u64, Reply), ErrorBody> {
+    pub(crate) async fn drain(&self, caller: &Caller, asked: DrainNode) -> Result<(u64, Reply), ErrorBody> {
         let DrainNode { request_id, node: name, draining, idempotency_key: key, deadline_ms, reason, leaves, shrinks } =
             asked;
         let attempt = match (draining, leaves) {
@@ -39,7 +42,12 @@ impl Dispatch {
         if leaves && !shrinks {
             self.refuse_a_voter(attempt, node, &name)?;
         }
-        let request = command::Request { principal, id: request_id.into(), key };
+        let has_to_leave = |ledger: &Ledger| Some(ledger.node(node)?.record().drain.as_ref()?.leaves);
+        if caller.peer.role != TokenRole::Admin && self.consensus.inspect(has_to_leave) == Some(true) {
+            let message = format!("{attempt}: {name} is leaving the cluster, and only administrators can change that");
+            return Err(ErrorBody::new(ErrorCode::Denied, message));
+        }
+        let request = command::Request { principal: caller.principal, id: request_id.into(), key };
         let order = command::DrainOrder { deadline: deadline_ms.map(Millis), reason, leaves, shrinks };
         let led = self.term_led();
         let drain = draining.then_some(order);

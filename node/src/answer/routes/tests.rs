@@ -1,6 +1,8 @@
 //! The gateway as programs see it: the real routes and the tokens of a real ledger, before answers that are written
 //! here.
 
+mod roles;
+
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -25,6 +27,7 @@ use quorla_ledger::units::Millis;
 use serde_json::{Value, json};
 
 use super::nouns;
+use crate::answer::permission::{self, tests::ROLES};
 use crate::endpoint::{Brings, ClientPeer, Entrant, Refusal};
 use crate::front::{Behind, Caller, Front};
 use crate::hook::{HookOutcome, HookRequest};
@@ -57,8 +60,9 @@ impl Behind for Written {
         NOW.0
     }
 
-    async fn answer(&self, _: &Caller, request: Request) -> Response {
-        Response { applied_index: 1, outcome: answer(request) }
+    async fn answer(&self, caller: &Caller, request: Request) -> Response {
+        let outcome = permission::check(caller.peer.role, &request).and_then(|()| answer(request));
+        Response { applied_index: 1, outcome }
     }
 
     async fn deliver(&self, _: &HookRequest) -> Result<HookOutcome, ErrorBody> {
@@ -126,9 +130,8 @@ fn kept_away() -> JobId {
 /// The port of a node, and tokens of its cluster.
 struct Site {
     routes: Router,
-    admin: Token,
-    client: Token,
-    joins: Token,
+    /// One for each of `ROLES`.
+    tokens: [Token; 6],
     expired: Token,
     revoked: Token,
 }
@@ -141,20 +144,27 @@ struct Answered {
 
 impl Site {
     fn new() -> Self {
-        let [admin, client, joins, expired, revoked] = std::array::from_fn(|_| draw());
+        let [expired, revoked] = std::array::from_fn(|_| draw());
+        let tokens = ROLES.map(|_| draw());
         let create = |token: &Token, name: &str, role, life| {
             let id = TokenId(token.id());
-            Command::CreateToken(CreateToken { id, name: name.into(), role, by: None, life, replaces: false })
+            Command::CreateToken(CreateToken {
+                id,
+                name: name.into(),
+                role,
+                by: None,
+                life,
+                replaces: false,
+                person: None,
+            })
         };
         let root = NewRoot { id: RootId([1; 32]), certificate: vec![], cross: None, wrapped_key: vec![] };
-        let commands = vec![
-            create(&admin, "admin", TokenRole::Admin, None),
-            create(&client, "client", TokenRole::Client, None),
-            create(&joins, "joins", TokenRole::Node, None),
+        let mut commands = vec![
             create(&expired, "expired", TokenRole::Admin, Some(EXPIRED)),
             create(&revoked, "revoked", TokenRole::Admin, None),
             Command::RevokeToken { token: TokenId(revoked.id()) },
         ];
+        commands.extend(tokens.iter().zip(ROLES).map(|(token, role)| create(token, role.as_str(), role, None)));
         let front = Front::default();
         front.open(Written(ledger_of(root, commands)));
         let operators = Operators {
@@ -164,7 +174,11 @@ impl Site {
             is_public: true,
         };
         let gateway = Gateway::new(front, 1_000, (100, 10_000), json!({ "node": { "name": "n1" } }));
-        Self { routes: routes(operators, gateway, nouns), admin, client, joins, expired, revoked }
+        Self { routes: routes(operators, gateway, nouns), tokens, expired, revoked }
+    }
+
+    fn token(&self, role: TokenRole) -> &Token {
+        &self.tokens[ROLES.iter().position(|other| *other == role).unwrap()]
     }
 
     async fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answered {
@@ -182,7 +196,7 @@ impl Site {
 
     /// As an administrator.
     async fn call(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answered {
-        let bearer = bearer(&self.admin);
+        let bearer = bearer(self.token(TokenRole::Admin));
         let headers = [headers, &[("authorization", bearer.as_str())]].concat();
         self.ask(method, path, &headers, body).await
     }
@@ -211,6 +225,16 @@ fn every_route() -> Vec<(String, String, &'static Value)> {
         methods.as_object().unwrap().iter().map(move |(method, route)| (method.clone(), asked.clone(), route))
     });
     routes.collect()
+}
+
+/// The path and the body of the example in the documentation of a route.
+fn example(route: &Value) -> (String, String) {
+    let shown = route["x-codeSamples"][0]["source"].as_str().unwrap();
+    let path = shown.split("$URL").nth(1).unwrap().trim_end_matches('"');
+    let path = path.replace("$ID", &job().to_string()).replace("$NAME", "x").replace("$AGENT", "x%2Fy");
+    let example = &route["requestBody"]["content"]["application/json"]["example"];
+    assert_eq!(example.is_null(), !shown.contains("--json"), "{shown}");
+    (path, if example.is_null() { String::new() } else { example.to_string() })
 }
 
 #[tokio::test]
@@ -251,14 +275,9 @@ async fn every_status_of_a_route_is_in_its_documentation() {
 async fn what_the_documentation_shows_is_understood() {
     let site = Site::new();
     for (method, _, route) in every_route() {
-        let shown = route["x-codeSamples"][0]["source"].as_str().unwrap();
-        let path = shown.split("$URL").nth(1).unwrap().trim_end_matches('"');
-        let path = path.replace("$ID", &job().to_string()).replace("$NAME", "x").replace("$AGENT", "x%2Fy");
-        let example = &route["requestBody"]["content"]["application/json"]["example"];
-        assert_eq!(example.is_null(), !shown.contains("--json"), "{shown}");
-        let body = if example.is_null() { String::new() } else { example.to_string() };
+        let (path, body) = example(route);
         let answered = site.call(&method, &path, &[], &body).await;
-        assert!(![400, 415, 422].contains(&answered.status.as_u16()), "{shown}: {}", answered.body);
+        assert!(![400, 415, 422].contains(&answered.status.as_u16()), "{path}: {}", answered.body);
     }
 }
 
@@ -272,26 +291,12 @@ async fn whoever_opens_the_port_in_a_browser_is_led_to_the_documentation() {
 #[tokio::test]
 async fn a_browser_reads_the_documentation_with_the_token_as_its_password_and_nothing_else() {
     let site = Site::new();
-    let basic = format!("Basic {}", STANDARD.encode(format!("anybody:{}", site.client)));
+    let basic = format!("Basic {}", STANDARD.encode(format!("anybody:{}", site.token(TokenRole::Client))));
     let basic = [("authorization", basic.as_str())];
     for path in PATHS {
         assert_eq!(site.ask("get", path, &basic, "").await.status, StatusCode::OK, "{path}");
     }
     assert_eq!(site.ask("get", "/v1/jobs", &basic, "").await.status, StatusCode::UNAUTHORIZED);
-}
-
-#[tokio::test]
-async fn a_role_gets_what_is_its_own() {
-    let site = Site::new();
-    for (token, path, expected) in [
-        (&site.admin, "/v1/config", StatusCode::OK),
-        (&site.client, "/v1/config", StatusCode::FORBIDDEN),
-        (&site.joins, "/v1/openapi.json", StatusCode::FORBIDDEN),
-    ] {
-        let bearer = bearer(token);
-        let answered = site.ask("get", path, &[("authorization", bearer.as_str())], "").await;
-        assert_eq!(answered.status, expected, "{path}");
-    }
 }
 
 #[tokio::test]

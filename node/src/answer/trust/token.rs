@@ -1,12 +1,15 @@
 //! Tokens for clients and nodes, and the certificate of a node that joins.
 
-use quorla_client::{CreateToken, CreatedToken, ErrorBody, ErrorCode, Join, ReadLevel, Reply, RevokeToken, TokenView};
+use quorla_client::{
+    CreateToken, CreatedToken, ErrorBody, ErrorCode, Join, ReadLevel, Reply, RevokeToken, TokenView,
+    limits::PERSON_BYTES_MAX,
+};
 use quorla_ledger::{
     Command,
     command::{CreateToken as Create, RedeemToken},
     ids::{NodeKey, Principal, TokenId},
     reply,
-    token::Token,
+    token::{Token, TokenRefusal},
     units::Millis,
 };
 
@@ -28,7 +31,8 @@ const OWN_TOKEN: &str = "Make another one that lasts long enough (quorla token c
 impl Dispatch {
     pub(crate) async fn create_token(&self, caller: &Caller, asked: CreateToken) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "make a token";
-        let CreateToken { id: digest, name, role, life_ms, replaces } = asked;
+        let CreateToken { id: digest, name, role, life_ms, replaces, person } = asked;
+        let person = person.or_else(|| name.clone().filter(|name| name.contains('@')));
         let id = KeyId::parse(&digest).map(|key| TokenId(key.0)).ok_or_else(|| {
             ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {digest:?} is no SHA-256 of a secret"))
         })?;
@@ -46,7 +50,7 @@ impl Dispatch {
         }
         let life = life_ms.map(Millis);
         let led = self.term_led();
-        let create = Create { id, name, role, by: Some(caller.principal), life, replaces };
+        let create = Create { id, name, role, by: Some(caller.principal), life, replaces, person };
         let reply::Reply::TokenCreated = self.change(attempt, &Command::CreateToken(create)).await? else {
             return Err(refuse::unexpected(attempt));
         };
@@ -119,6 +123,16 @@ impl Dispatch {
     }
 }
 
+/// The code and the reason of a refusal about a token.
+pub(crate) fn explain(refusal: &TokenRefusal) -> (ErrorCode, String) {
+    match refusal {
+        TokenRefusal::PersonIsInvalid => (
+            ErrorCode::InvalidRequest,
+            format!("the person is empty, has more than {PERSON_BYTES_MAX} bytes, or has a control character"),
+        ),
+    }
+}
+
 fn show(token: &Token) -> TokenView {
     TokenView {
         name: token.name.clone(),
@@ -127,5 +141,6 @@ fn show(token: &Token) -> TokenView {
         until_ms: token.until.map(|until| until.0),
         by: token.by.map(|by| KeyId(by.0).to_string()),
         node: token.joined.as_ref().map(|joined| joined.name.clone()),
+        person: token.person.clone(),
     }
 }

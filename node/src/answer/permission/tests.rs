@@ -1,0 +1,124 @@
+//! Every request, with every role.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+
+use quorla_client::codec::{decode_body, encode_body};
+use quorla_client::{
+    DefinitionRequest, KeyRequest, QueueRequest, Request, SecretRequest, StepRequest, TokenRole, WorkerRequest,
+};
+use serde::de::DeserializeOwned;
+
+use super::check;
+
+/// One request of each variant, one a line: a name, its bytes, and its JSON.
+const REQUESTS: &str = include_str!("../../../../client/tests/client/golden/requests_v1.txt");
+/// The same for lists of nested variants.
+const WORDS: &str = include_str!("../../../../client/tests/client/golden/words_v1.txt");
+
+/// The nested requests that those files lack, and requests whose permissions depend on their fields.
+const MORE: &str = r#"
+{"Queue":{"Limit":{"request_id":"$ID","queue":"q","limits":{}}}}
+{"Step":{"Run":{"step_id":"$ID","requester":"$ID","fence":1,"count":0,"job":{"command":["a"]},"timeout_ms":0}}}
+{"Step":{"List":{"job":"$ID","from":0,"read":"stale"}}}
+{"Step":{"Answer":{"request_id":"$ID","job":"$ID","answer":"yes"}}}
+{"Key":{"List":{"read":"stale"}}}
+{"Key":{"State":{"of":{"queue":"q","function":"f","key":"k"},"read":"stale"}}}
+{"Key":{"Change":{"request_id":"$ID","of":{"queue":"q","function":"f","key":"k"}}}}
+{"Secret":{"List":"stale"}}
+{"Secret":{"Remove":{"request_id":"$ID","name":"db"}}}
+{"DrainNode":{"request_id":"$ID","node":"n","draining":true,"leaves":true,"shrinks":false}}
+{"DrainNode":{"request_id":"$ID","node":"n","draining":true,"leaves":false,"shrinks":true}}
+{"DrainNode":{"request_id":"$ID","node":"n","draining":true,"leaves":false,"shrinks":false}}
+{"DrainNode":{"request_id":"$ID","node":"n","draining":false,"leaves":false,"shrinks":false}}"#;
+
+pub(crate) const ROLES: [TokenRole; 6] =
+    [TokenRole::Admin, TokenRole::Operator, TokenRole::Client, TokenRole::Worker, TokenRole::Viewer, TokenRole::Node];
+
+/// The roles that are permitted, and the operations.
+const PERMITTED: &[(&str, &str)] = &[
+    ("admin operator client worker viewer node", "hello trust"),
+    (
+        "admin operator client worker viewer",
+        "wait_job job_info list_jobs resolve_prefix job_history job_logs explain_job wait_output array_status \
+         queue_info list_queues list_steps list_agents agent_info agent_state check_definition list_definitions \
+         definition_info definition_history due_times wait_events list_workers list_nodes node_info wait_node \
+         cluster_status",
+    ),
+    (
+        "admin operator client worker",
+        "submit_job submit_jobs submit_graph wait_run cancel_job retry_job pause_job submit_array put_items \
+         pause_queue limit_queue wait_step await_steps answer_question change_state apply_definition \
+         change_definition start_run publish_event list_secrets",
+    ),
+    ("admin worker", "open_worker wait_work report_work report_output close_worker write_output"),
+    ("admin operator viewer", "members wait_content_hash authority list_tokens"),
+    ("admin operator", "drain_node label_node transfer_leader"),
+    ("admin node", "join"),
+    (
+        "admin",
+        "leave_node remove_node set_voters mark_content_hash copy_ledger read_copy renew_certificate rotate_authority \
+         abort_rotation revoke_key create_token revoke_token set_secret remove_secret",
+    ),
+];
+
+/// The roles in the row of a table that has this name.
+pub(crate) fn roles_for(table: &[(&'static str, &str)], name: &str) -> &'static str {
+    let row = table.iter().find(|(_, names)| names.split_whitespace().any(|listed| listed == name));
+    row.map_or("(it is not in the table)", |(roles, _)| *roles)
+}
+
+fn every_request() -> Vec<Request> {
+    let json = |line: &'static str| line.splitn(3, ' ').nth(2).unwrap();
+    let more = MORE.replace("$ID", "0123456789abcdef-0hjkmnpqrs");
+    let read = |text: &str| serde_json::from_str(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    let mut requests: Vec<Request> = REQUESTS.lines().map(json).chain(more.trim().lines()).map(read).collect();
+    for line in WORDS.lines().filter(|line| line.starts_with("DefinitionRequest")) {
+        for nested in serde_json::from_str::<Vec<DefinitionRequest>>(json(line)).unwrap() {
+            if let DefinitionRequest::Apply(mut other) = nested.clone() {
+                other.dry_run = !other.dry_run;
+                requests.push(Request::Definition(DefinitionRequest::Apply(other)));
+            }
+            requests.push(Request::Definition(nested));
+        }
+    }
+    requests
+}
+
+/// How many variants an enum has, as its decoder says about one that does not exist.
+fn variants<T: DeserializeOwned + Debug>() -> usize {
+    let refused = decode_body::<T>(&[250; 64]).unwrap_err().to_string();
+    refused.rsplit_once("< ").unwrap().1.trim_end_matches(|end: char| !end.is_ascii_digit()).parse().unwrap()
+}
+
+#[test]
+fn each_role_may_make_the_requests_of_the_table_and_no_others() {
+    for request in every_request() {
+        let name = match &request {
+            Request::DrainNode(drain) if drain.leaves || drain.shrinks => "leave_node",
+            other => other.operation().name,
+        };
+        let permitted = ROLES.into_iter().filter(|role| check(*role, &request).is_ok());
+        let permitted: Vec<&str> = permitted.map(TokenRole::as_str).collect();
+        assert_eq!(permitted.join(" "), roles_for(PERMITTED, name), "{name}");
+    }
+}
+
+#[test]
+fn the_table_is_tested_with_every_role_and_every_nested_request() {
+    assert_eq!(ROLES.len(), variants::<TokenRole>());
+    let requests = every_request();
+    for (outer, nested) in [
+        ("Queue(", variants::<QueueRequest>()),
+        ("Step(", variants::<StepRequest>()),
+        ("Key(", variants::<KeyRequest>()),
+        ("Worker(", variants::<WorkerRequest>()),
+        ("Definition(", variants::<DefinitionRequest>()),
+        ("Secret(", variants::<SecretRequest>()),
+    ] {
+        let within = requests.iter().filter(|request| format!("{request:?}").starts_with(outer));
+        // The nested variant follows the mark, the version and the outer variant.
+        let tested: BTreeSet<u8> = within.map(|request| encode_body(request).unwrap()[3]).collect();
+        assert_eq!(tested.len(), nested, "{outer}");
+    }
+}

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use quorla_ledger::{
+    audit::AuditCommand,
     command::{Assign, Command, DefinitionCommand},
     defect::Defect,
     ids::Fence,
@@ -39,8 +40,14 @@ const JOB_EXPIRIES_MAX: usize = 16;
 const RUNS_ADVANCED_MAX: usize = 128;
 /// Deliveries of the cluster's events that are proposed together.
 const EVENT_DELIVERIES_MAX: usize = 8;
-const EXPIRIES: [Task; 5] =
-    [Task::ExpireJobs, Task::ExpireRequests, Task::ExpireEvents, Task::ExpireArrays, Task::ExpireDeliveries];
+const EXPIRIES: [Task; 6] = [
+    Task::ExpireJobs,
+    Task::ExpireRequests,
+    Task::ExpireEvents,
+    Task::ExpireArrays,
+    Task::ExpireDeliveries,
+    Task::ExpireAudit,
+];
 
 /// Kinds of proposals; at most one batch of each is on its way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,6 +86,8 @@ pub enum Task {
     DeliverClusterEvents,
     /// The ids of old deliveries to webhooks are removed.
     ExpireDeliveries,
+    /// Old rows of the audit log are removed.
+    ExpireAudit,
 }
 
 /// A command to propose; its outcome, whichever it is, is told to [`Planner::settled`].
@@ -315,6 +324,10 @@ impl Planner {
                 let deliveries = retention::deliveries(history, now, EXPIRED_RECORDS_MAX);
                 let command = (!deliveries.is_empty()).then_some(DefinitionCommand::ExpireDeliveries { deliveries });
                 command.into_iter().map(Command::from).collect()
+            }
+            Task::ExpireAudit => {
+                let last = retention.audit_rows(history, now, EXPIRED_RECORDS_MAX);
+                last.map(|last| AuditCommand::Expire { last }.into()).into_iter().collect()
             }
             Task::FireSchedules | Task::AdvanceRuns | Task::DeliverClusterEvents => Vec::new(),
             Task::Assign | Task::FireTimers | Task::AssertHash => Vec::new(),

@@ -31,6 +31,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("Definition", 2),
             ("GraphSubmitted", 2),
             ("Secret", 2),
+            ("Audit", 2),
         ],
     ),
     (
@@ -44,6 +45,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("Definition", 2),
             ("SubmitGraph", 2),
             ("Secret", 2),
+            ("Audit", 2),
         ],
     ),
     (
@@ -59,6 +61,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("SubmitGraph", 2),
             ("Secret", 2),
             ("Notification", 2),
+            ("Audit", 2),
         ],
     ),
     ("CreateToken", &[("person", 2)]),
@@ -120,6 +123,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("GraphSubmitted", 2),
             ("Secret", 2),
             ("TryNoted", 2),
+            ("Recorded", 2),
         ],
     ),
     (

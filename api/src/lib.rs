@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod amount;
+mod audit;
 pub mod codec;
 mod definition;
 mod graph;
@@ -29,6 +30,7 @@ mod suggest;
 pub mod text;
 mod view;
 
+pub use audit::*;
 pub use definition::*;
 pub use graph::*;
 pub use ids::*;

@@ -264,3 +264,5 @@ pub const DEDUP_WINDOW_MS: u64 = 24 * 60 * 60 * 1000;
 pub const RETRY_MS_MAX: u64 = DEDUP_WINDOW_MS / 2;
 /// Bytes of the person of a token: the longest e-mail address.
 pub const PERSON_BYTES_MAX: usize = 254;
+/// Rows in a page of the audit log.
+pub const AUDIT_LISTED_MAX: u32 = 250;

@@ -119,6 +119,7 @@ impl Request {
             Self::Key(request) => request.operation(),
             Self::Definition(request) => request.operation(),
             Self::Secret(request) => request.operation(),
+            Self::Audit(request) => request.operation(),
             Self::Worker(request) => request.operation(),
 
             Self::Events(query) => {

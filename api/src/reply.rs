@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::audit::AuditReply;
 use crate::definition::DefinitionReply;
 use crate::graph::GraphSubmitted;
 use crate::ids::JobId;
@@ -128,6 +129,8 @@ pub enum Reply {
     GraphSubmitted(GraphSubmitted),
     /// To `Secret`.
     Secret(SecretReply),
+    /// To `Audit`.
+    Audit(AuditReply),
 }
 
 /// The server's greeting.

@@ -29,6 +29,7 @@ pub use worker::{
     TakeWork, WorkerRequest, WriteOutput,
 };
 
+use crate::audit::AuditRequest;
 use crate::codec::GROWTH;
 use crate::definition::DefinitionRequest;
 use crate::graph::SubmitGraph;
@@ -166,6 +167,8 @@ pub enum Request {
     SubmitGraph(SubmitGraph),
     /// Something about secrets.
     Secret(SecretRequest),
+    /// Something about the audit log.
+    Audit(AuditRequest),
 }
 
 /// Who calls, and in which version of the protocol.

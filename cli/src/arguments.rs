@@ -5,6 +5,7 @@ use clap::{Args, Parser, Subcommand};
 use crate::agent::AgentCommand;
 use crate::apply::Apply;
 use crate::array::ArrayCommand;
+use crate::audit::AuditCommand;
 use crate::backup::BackupCommand;
 use crate::bench::BenchCommand;
 use crate::cluster::ClusterCommand;
@@ -118,6 +119,9 @@ pub(crate) enum Command {
     /// Create, list and revoke access tokens for people and programs
     #[command(subcommand)]
     Token(TokenCommand),
+    /// List who did what and when, and verify that log
+    #[command(subcommand)]
+    Audit(AuditCommand),
     /// Set, list and remove secrets, which jobs and webhooks use by name
     #[command(subcommand)]
     Secret(SecretCommand),

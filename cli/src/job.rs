@@ -42,7 +42,7 @@ pub(crate) use here::is_place;
 pub(crate) use history::detail;
 pub(crate) use request::{RequestFlags, RestartName, SignalName, backoff, key};
 pub(crate) use rows::{ended, page, state, took};
-pub(crate) use show::{PRINCIPAL_CHARS_SHOWN, held};
+pub(crate) use show::{held, who};
 pub(crate) use wait::accepted;
 
 use crate::exit::Exit;

@@ -14,6 +14,7 @@ mod agent;
 mod apply;
 mod arguments;
 mod array;
+mod audit;
 mod backup;
 mod bench;
 mod carried;
@@ -167,6 +168,7 @@ fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
         Command::Cluster(command) => on_runtime(session.settling(cluster::run(command, &session, output))),
         Command::Secret(command) => on_runtime(session.settling(secret::run(command, &session, output))),
         Command::Token(command) => on_runtime(session.settling(token::run(command, &session, output))),
+        Command::Audit(command) => on_runtime(session.settling(audit::run(command, &session, output))),
         Command::Login(login) => on_runtime(login::run(login, &session, output)),
         Command::Backup(command) => on_runtime(session.settling(backup::run(command, &session, output))),
         Command::Doctor(doctor) => on_runtime(session.settling(doctor::run(doctor, &session, output))),

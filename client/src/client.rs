@@ -3,6 +3,7 @@
 //! Here live set-up and the loop around the pure retry step; the calls lie beside, sorted by what they are about.
 
 mod arrays;
+mod audit;
 mod beside;
 mod cluster;
 mod copy;

@@ -6,6 +6,7 @@ pub(crate) mod array_end;
 pub(crate) mod array_expiry;
 pub(crate) mod assign;
 pub(crate) mod attempt;
+pub(crate) mod audit;
 pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod definition;
@@ -41,13 +42,17 @@ use crate::{
     ledger::Records,
     limits::RECORDS_TOUCHED_MAX,
     reply::{Refusal, Reply},
+    version::RECORDS_PEOPLE,
 };
 
 type Outcome = Result<Reply, Refusal>;
 
 impl<R: Records> Transaction<'_, R> {
-    /// Does one command, or refuses it and leaves everything as it was.
-    pub(crate) fn run(&mut self, command: Command) -> Reply {
+    /// Does one command, or refuses it and leaves everything as it was. `version` is the one that it was proposed with.
+    pub(crate) fn run(&mut self, command: Command, version: u8) -> Reply {
+        // R31: until the first command of this version, nothing is written that an older program could not read.
+        let is_audited = version >= RECORDS_PEOPLE || self.knows(RECORDS_PEOPLE);
+        let decision = if is_audited { self.decision(&command) } else { None };
         let before = self.records_touched();
         let outcome = self.dispatch(command);
         self.save_arrays();
@@ -55,6 +60,10 @@ impl<R: Records> Transaction<'_, R> {
         let touched = self.records_touched() - before;
         assert!(touched <= RECORDS_TOUCHED_MAX, "R8: a command touched {touched} records");
         assert!(outcome.is_ok() || touched == 0, "a refusal changes nothing");
+        // A repeated request touches nothing, and gets no second row. The two records of a row come on top of the bound.
+        if let (Some(decision), Ok(reply), 1..) = (decision, &outcome, touched) {
+            self.record_decision(decision, reply);
+        }
         outcome.unwrap_or_else(Reply::Refused)
     }
 
@@ -113,6 +122,7 @@ impl<R: Records> Transaction<'_, R> {
             Command::Definition(command) => self.dispatch_definition(*command),
             Command::SubmitGraph(graph) => self.submit_graph(graph),
             Command::Secret(command) => self.dispatch_secret(command),
+            Command::Audit(command) => self.dispatch_audit(command),
         }
     }
 }

@@ -13,6 +13,7 @@ use quorla_api::QueueLimits;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    audit::AuditCommand,
     disk::DiskLevel,
     ids::{ChainHash, Epoch, Fence, JobId, KeyId, NodeId, Principal, RequestId, RootId, TokenId},
     notification::NoteTry,
@@ -268,6 +269,8 @@ pub enum Command {
     Secret(SecretCommand),
     /// Records a try to post the end of a job, and sets the time of the next one.
     Notification(NoteTry),
+    /// Starts or expires the audit log, or says who asks where an older command does not.
+    Audit(AuditCommand),
 }
 
 /// Who asks for a change, and under which name it is remembered (R10).

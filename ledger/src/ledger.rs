@@ -326,7 +326,7 @@ impl<'l> NodeView<'l> {
 fn apply_command<R: Records>(transaction: &mut Transaction<'_, R>, bytes: &[u8]) -> Reply {
     match codec::decode_command_of(transaction.hot().defect.command_version(), bytes) {
         Decoded::Command(command) => {
-            let reply = transaction.run(*command);
+            let reply = transaction.run(*command, bytes[0]);
             transaction.note_version(bytes[0], &reply);
             reply
         }

@@ -6,6 +6,7 @@
 
 mod apply;
 pub mod array;
+pub mod audit;
 pub mod batch;
 pub mod codec;
 pub mod command;

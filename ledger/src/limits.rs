@@ -336,3 +336,9 @@ pub const ENDED_ARRAY_BYTES_MAX: u64 = 4 * 1_024 * 1_024 * 1_024;
 pub const EVENTS_AGE_MAX: Millis = Millis(24 * 3_600 * 1_000);
 /// Retention of events by bytes.
 pub const EVENTS_BYTES_MAX: u64 = 256 * 1_024 * 1_024;
+/// Bytes of the target, and of the detail, of a row of the audit log. Longer texts are cut.
+pub const AUDIT_TEXT_BYTES_MAX: usize = 1_024;
+/// Rows of the audit log are kept this long by default.
+pub const AUDIT_AGE: Millis = Millis(365 * 24 * 3_600 * 1_000);
+/// Bytes of them that are kept by default.
+pub const AUDIT_BYTES: u64 = 256 * 1_024 * 1_024;

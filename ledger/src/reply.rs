@@ -144,6 +144,8 @@ pub enum Reply {
     Secret(SecretOutcome),
     /// The try of a notification is recorded, or was recorded before.
     TryNoted,
+    /// The audit log is started, or the name is known.
+    Recorded,
 }
 
 /// A new attempt.

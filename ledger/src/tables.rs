@@ -109,6 +109,10 @@ pub enum Table {
     NotificationTries = b'R',
     /// [`crate::principal::PrincipalRecord`] by principal.
     Principals = b'I',
+    /// [`crate::audit::AuditRow`] by sequence.
+    Audit = b'G',
+    /// The one [`crate::audit::AuditHead`].
+    AuditHead = b'H',
 }
 
 /// The key of the one meta record.
@@ -117,6 +121,8 @@ pub const META: [u8; 1] = [Table::Meta as u8];
 pub const CLUSTER: [u8; 1] = [Table::Cluster as u8];
 /// The key of the one keyring record.
 pub const KEYRING: [u8; 1] = [Table::Keyring as u8];
+/// The key of the head of the audit log.
+pub const AUDIT_HEAD: [u8; 1] = [Table::AuditHead as u8];
 
 impl Table {
     /// The prefix of all its keys.
@@ -369,4 +375,9 @@ pub fn notification_tries(job: JobId) -> Vec<u8> {
 /// Key of a page of events.
 pub fn event_page(first: u64) -> Vec<u8> {
     Table::Events.key(&[&first.to_be_bytes()])
+}
+
+/// Key of a row of the audit log.
+pub fn audit_row(sequence: u64) -> Vec<u8> {
+    Table::Audit.key(&[&sequence.to_be_bytes()])
 }

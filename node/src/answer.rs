@@ -1,7 +1,7 @@
 //! Answers requests of clients. `Dispatch` has one match over all requests, whatever encoding they came in.
 //!
 //! ```text
-//! job, step, key, definition, array, queue, node, worker, event, output, cluster, trust, secret
+//! job, step, key, definition, array, queue, node, worker, event, output, cluster, trust, secret, audit
 //!             one folder for each concept: its answers, and its HTTP routes in `http`
 //! hook        verifies webhooks, and starts their runs
 //! notify      posts the ends of jobs
@@ -16,6 +16,7 @@
 //! The ledger decides and the consensus orders. Upholds R9 (three outcomes) and R13 (how fresh a read is).
 
 mod array;
+mod audit;
 mod behind;
 mod change;
 mod cluster;
@@ -100,6 +101,7 @@ pub struct Dispatch {
     trust: Trust,
     copies: Arc<Copies>,
     hook_notes: Arc<hook::RecentNotes>,
+    introductions: Arc<audit::Introductions>,
     closing: Arc<watch::Sender<bool>>,
 }
 
@@ -155,6 +157,7 @@ impl Dispatch {
             trust,
             copies: Arc::default(),
             hook_notes: Arc::default(),
+            introductions: Arc::default(),
             closing,
         }
     }
@@ -264,6 +267,9 @@ impl Dispatch {
     async fn do_request(&self, caller: &Caller, mut request: Request) -> Result<(u64, Reply), ErrorBody> {
         permission::check(caller.peer.role, &request)?;
         secret::hide::in_request(caller.peer.mask(), &mut request)?;
+        if self.needs_introduction(caller, &request) {
+            Box::pin(self.introduce(request.describe(), caller)).await?;
+        }
         let principal = caller.principal;
         match request {
             Request::Hello(hello) => self.welcome(caller, &hello),
@@ -297,6 +303,7 @@ impl Dispatch {
             Request::Definition(request) => Box::pin(self.answer_definition(caller, request)).await,
             Request::SubmitGraph(graph) => self.submit_graph(principal, graph).await,
             Request::Secret(request) => Box::pin(self.answer_secret(principal, request)).await,
+            Request::Audit(request) => Box::pin(self.answer_audit(principal, request)).await,
             Request::Key(request) => self.answer_key(principal, request).await,
             Request::Worker(WorkerRequest::Write(asked)) => self.write_output(caller, asked).await,
             Request::NodeInfo(query) => self.node_info(query).await,
@@ -305,7 +312,7 @@ impl Dispatch {
             Request::RenewCertificate(shown) => self.renew_certificate(caller, &shown).await,
             Request::Authority => self.authority().await,
             Request::RotateAuthority(asked) => self.rotate_authority(principal, asked).await,
-            Request::AbortRotation => self.abort_rotation().await,
+            Request::AbortRotation => self.abort_rotation(principal).await,
             Request::RevokeKey(asked) => self.revoke_key(principal, asked).await,
             Request::CreateToken(asked) => self.create_token(caller, asked).await,
             Request::Tokens => self.tokens().await,

@@ -264,6 +264,10 @@ pub struct RetentionConfig {
     pub events: Duration,
     /// Bytes of events.
     pub events_bytes: u64,
+    /// Age at which rows of the audit log expire.
+    pub audit: Duration,
+    /// Bytes of those rows.
+    pub audit_bytes: u64,
     /// Age at which output is removed from this node.
     pub logs: Duration,
 }

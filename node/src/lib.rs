@@ -56,3 +56,5 @@ pub mod source;
 pub mod transport;
 pub mod trust;
 pub mod version;
+
+pub use quorla_ledger::audit::{Broken, Verification, Verified};

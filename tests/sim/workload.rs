@@ -145,6 +145,7 @@ pub(super) fn retention(dice: &mut Dice) -> Retention {
         jobs_max: dice.between(2, 20),
         arrays_max: dice.between(0, 3),
         events_bytes_max: Bytes(dice.between(1_000, 20_000)),
+        audit_bytes_max: Bytes(1_000),
         ..Retention::default()
     }
 }

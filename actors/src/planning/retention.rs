@@ -4,13 +4,15 @@
 //! the old end of a table, never a whole one.
 
 use quorla_ledger::{
+    audit::{AuditHead, AuditRow},
     codec,
     event::EventPage,
     ids::{JobId, RequestId},
     ledger::{Records, Tables},
     limits::{
-        DEDUP_RECORDS_MAX, DEDUP_WINDOW, DELIVERY_WINDOW, ENDED_ARRAY_BYTES_MAX, ENDED_ARRAYS_MAX, ENDED_BYTES_MAX,
-        ENDED_JOBS_AGE_MAX, ENDED_JOBS_MAX, ENDED_TASKS_MAX, EVENTS_AGE_MAX, EVENTS_BYTES_MAX,
+        AUDIT_AGE, AUDIT_BYTES, DEDUP_RECORDS_MAX, DEDUP_WINDOW, DELIVERY_WINDOW, ENDED_ARRAY_BYTES_MAX,
+        ENDED_ARRAYS_MAX, ENDED_BYTES_MAX, ENDED_JOBS_AGE_MAX, ENDED_JOBS_MAX, ENDED_TASKS_MAX, EVENTS_AGE_MAX,
+        EVENTS_BYTES_MAX,
     },
     memory::MemoryTables,
     record::{JobRecord, MetaRecord, Stored},
@@ -44,6 +46,10 @@ pub struct Retention {
     pub events_age_max: Millis,
     /// Events by bytes.
     pub events_bytes_max: Bytes,
+    /// Rows of the audit log by age.
+    pub audit_age_max: Millis,
+    /// Rows of the audit log by bytes.
+    pub audit_bytes_max: Bytes,
 }
 
 impl Default for Retention {
@@ -57,6 +63,8 @@ impl Default for Retention {
             arrays_bytes_max: Bytes(ENDED_ARRAY_BYTES_MAX),
             events_age_max: EVENTS_AGE_MAX,
             events_bytes_max: Bytes(EVENTS_BYTES_MAX),
+            audit_age_max: AUDIT_AGE,
+            audit_bytes_max: Bytes(AUDIT_BYTES),
         }
     }
 }
@@ -120,6 +128,22 @@ impl Retention {
             pages.push(page.first);
         }
         pages
+    }
+
+    /// The sequence of the last row of the audit log to remove.
+    pub(super) fn audit_rows(&self, history: &dyn History, now: Millis, max: usize) -> Option<u64> {
+        let Stored::V1(head) = codec::decode::<Stored<AuditHead>>(&history.read(&tables::AUDIT_HEAD)?)?;
+        let mut surplus_bytes = head.bytes.0.saturating_sub(self.audit_bytes_max.0);
+        let mut last = None;
+        for (_, value) in history.oldest(Table::Audit, max) {
+            let Some(Stored::V1(row)) = codec::decode::<Stored<AuditRow>>(&value) else { break };
+            if surplus_bytes == 0 && Millis(row.at_ms).after(self.audit_age_max) >= now {
+                break;
+            }
+            surplus_bytes = surplus_bytes.saturating_sub(u64::try_from(value.len()).expect("a length fits 64 bits"));
+            last = Some(row.sequence);
+        }
+        last
     }
 }
 

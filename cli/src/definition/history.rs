@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{PRINCIPAL_CHARS_SHOWN, state, took};
+use crate::job::{state, took, who};
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
 
@@ -60,14 +60,6 @@ pub(crate) fn cause(cause: &Cause) -> String {
             let delivery = delivery.as_ref().map_or_else(String::new, |id| format!(", delivery {id}"));
             format!("hook{event}{delivery}")
         }
-    }
-}
-
-/// The name of a token, or the beginning of the fingerprint of a key.
-pub(super) fn who(by: &str) -> String {
-    match by.len() > PRINCIPAL_CHARS_SHOWN && by.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-        true => format!("the key {}", &by[..PRINCIPAL_CHARS_SHOWN]),
-        false => by.to_owned(),
     }
 }
 

@@ -2,10 +2,10 @@
 
 use quorla_client::{DefinitionSummary, Times, Trigger};
 
-use super::history::who;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::state;
+use crate::job::who;
 use crate::output::{Document, Output, Table, ago, date, json, printed, span};
 use crate::session::Session;
 

@@ -31,6 +31,7 @@ snapshot_every = \"8MiB\"
 jobs = 1000
 arrays = 10
 events_bytes = \"1MiB\"
+audit_bytes = \"256KiB\"
 logs = \"1m\"
 ";
 

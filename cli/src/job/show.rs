@@ -16,7 +16,7 @@ use crate::session::Session;
 /// Maximum length of a result in the table. JSON has all of it.
 const RESULT_CHARS_SHOWN: usize = 200;
 /// Number of characters of a fingerprint that identify a key.
-pub(crate) const PRINCIPAL_CHARS_SHOWN: usize = 16;
+const PRINCIPAL_CHARS_SHOWN: usize = 16;
 
 pub(super) async fn run(which: &Which, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let connected = session.connect().await?;
@@ -111,6 +111,14 @@ pub(crate) fn held(pause: &PauseView) -> String {
     let by: String = pause.by.chars().take(PRINCIPAL_CHARS_SHOWN).collect();
     let reason = pause.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
     format!("since {}, by the key {by}{reason}", date(pause.since_ms))
+}
+
+/// The name of a token, or the beginning of the fingerprint of a key.
+pub(crate) fn who(by: &str) -> String {
+    match by.len() > PRINCIPAL_CHARS_SHOWN && by.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        true => format!("the key {}", &by[..PRINCIPAL_CHARS_SHOWN]),
+        false => by.to_owned(),
+    }
 }
 
 /// The beginning of a result, for a table.

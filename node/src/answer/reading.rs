@@ -1,5 +1,6 @@
 //! Typed look-ups in one view of the tables. Every answer of one request comes from one view.
 
+mod audit;
 mod definitions;
 
 use std::{

@@ -1,6 +1,6 @@
 //! Lists the HTTP routes of all concepts.
 
-use super::{array, cluster, definition, event, job, key, node, queue, secret, step, worker};
+use super::{array, audit, cluster, definition, event, job, key, node, queue, secret, step, worker};
 use crate::http::api::Noun;
 
 /// The routes of each concept, in the order of the documentation.
@@ -31,6 +31,7 @@ pub(crate) fn nouns() -> Vec<Noun> {
         noun("secrets", "Passwords and tokens that jobs use by name. No answer has a value.", secret::routes()),
         noun("nodes", "The machines, and taking one out of work.", node::http::routes()),
         noun("events", "What happens in the cluster, in its order and without a gap.", event::http::routes()),
+        noun("audit", "Who did what, and when. For administrators, operators and viewers.", audit::routes()),
         noun("cluster", "How the cluster stands, and who keeps its ledger.", cluster::http::routes()),
         noun("workers", "Programs that run functions. Each keeps to one node.", worker::http::routes()),
     ]

@@ -10,7 +10,9 @@ use quorla_client::{
     RootState, RootView, RotateAuthority, Trusted, limits::REASON_BYTES_MAX,
 };
 use quorla_ledger::{
-    Command, command,
+    Command,
+    audit::AuditCommand,
+    command,
     ids::{self, Principal, RootId},
     limits::REVOKED_FOR_MAX,
     reply, trust as ledger,
@@ -101,7 +103,7 @@ impl Dispatch {
         Ok((self.applied_since(led).await, self.show_authority().await))
     }
 
-    pub(super) async fn abort_rotation(&self) -> Result<(u64, Reply), ErrorBody> {
+    pub(super) async fn abort_rotation(&self, by: Principal) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "take back a new CA";
         self.read(attempt, ReadLevel::Linearizable).await?;
         let trust = self.trust.ledger();
@@ -116,7 +118,13 @@ impl Dispatch {
             return Ok((self.applied_index(), self.show_authority().await));
         };
         let led = self.term_led();
-        let removed = self.change(attempt, &Command::RemoveRoot { root: root.root.id }).await?;
+        let root = root.root.id;
+        let abort = if self.is_audited() {
+            AuditCommand::AbortRotation { by, root }.into()
+        } else {
+            Command::RemoveRoot { root }
+        };
+        let removed = self.change(attempt, &abort).await?;
         let reply::Reply::RootRemoved = removed else { return Err(refuse::unexpected(attempt)) };
         Ok((self.applied_since(led).await, self.show_authority().await))
     }

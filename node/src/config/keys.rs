@@ -79,6 +79,8 @@ pub const KEYS: &[Key] = &[
     key("retention.arrays_bytes", "4GiB", "the bytes of ended arrays that the leader keeps"),
     key("retention.events", "1d", "the age at which the leader expires events"),
     key("retention.events_bytes", "256MiB", "the bytes of events that the leader keeps"),
+    key("retention.audit", "365d", "the age at which the leader expires rows of the audit log"),
+    key("retention.audit_bytes", "256MiB", "the bytes of the audit log that the leader keeps"),
     key("retention.logs", "7d", "the age at which output is removed here"),
     key("backup.target", "(none)", "where the leader keeps copies of the ledger"),
     key("backup.every", "1d", "the age of the newest backup at which the leader makes another one"),

@@ -152,6 +152,8 @@ fn retention(config: &RetentionConfig) -> Retention {
         arrays_bytes_max: Bytes(config.arrays_bytes),
         events_age_max: Millis(millis(config.events)),
         events_bytes_max: Bytes(config.events_bytes),
+        audit_age_max: Millis(millis(config.audit)),
+        audit_bytes_max: Bytes(config.audit_bytes),
     }
 }
 

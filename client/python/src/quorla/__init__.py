@@ -5,12 +5,22 @@ from quorla.errors import JobNotSucceeded, NotNow, OutcomeUnknown, QuorlaError, 
 from quorla.functions import Failure, Job
 from quorla.jobs import call, job
 from quorla.payload import to_bytes
-from quorla.types import DefinitionApplied, DefinitionSummary, EventPublished, EventView, JobSummary, JobView, QueueView
+from quorla.types import (
+    AuditRow,
+    DefinitionApplied,
+    DefinitionSummary,
+    EventPublished,
+    EventView,
+    JobSummary,
+    JobView,
+    QueueView,
+)
 from quorla.views import Attempt, Followed, Gap, JobId, Output
 from quorla.worker import Worker
 
 __all__ = [
     "Attempt",
+    "AuditRow",
     "Client",
     "DefinitionApplied",
     "DefinitionSummary",

@@ -19,6 +19,7 @@ from quorla.payload import to_bytes, to_json
 from quorla.streams import resumed
 from quorla.transport import ANSWER_WITHIN, Transport
 from quorla.types import (
+    AuditRow,
     DefinitionApplied,
     DefinitionSummary,
     EventPublished,
@@ -278,6 +279,21 @@ class Client:
     def remove_secret(self, name: str, *, idempotency_key: str | None = None) -> None:
         """Removes a secret. Jobs that name it can no longer start. Only for administrators."""
         self.ask("DELETE", f"/v1/secrets/{quote(name, safe='')}", key=idempotency_key)
+
+    def audit(
+        self, *, by: str | None = None, action: str | None = None, target: str | None = None
+    ) -> Iterator[AuditRow]:
+        """The rows of the audit log, the newest first. `by` is a name or a fingerprint; `action` and `target` select
+        the rows that begin with them. Only for administrators, operators and viewers.
+        """
+        given = {"by": by, "action": action, "target": target}
+        query = {name: value for name, value in given.items() if value is not None}
+        while True:
+            page = self.ask("GET", f"/v1/audit?{urlencode(query)}")
+            yield from page["rows"]
+            if page["next"] is None:
+                return
+            query["from"] = str(page["next"])
 
     def follow(
         self, job: str, *, stream: str | None = None, after: Output | None = None, result: bool = True

@@ -83,6 +83,7 @@ fn name(command: &Command) -> &'static str {
         Command::ChangeState(_) => "ChangeState",
         Command::LimitQueue { .. } => "LimitQueue",
         Command::Secret(_) => "Secret",
+        Command::Audit(_) => "Audit",
         Command::Definition(_) => "Definition",
         Command::SubmitGraph(_) => "SubmitGraph",
         Command::Notification(_) => "Notification",

@@ -60,6 +60,8 @@ fn name(table: Table) -> &'static str {
         Table::Notifications => "Notifications",
         Table::NotificationTries => "NotificationTries",
         Table::Principals => "Principals",
+        Table::Audit => "Audit",
+        Table::AuditHead => "AuditHead",
     }
 }
 

@@ -5,7 +5,8 @@ use std::fmt::Debug;
 
 use quorla_client::codec::{decode_body, encode_body};
 use quorla_client::{
-    DefinitionRequest, KeyRequest, QueueRequest, Request, SecretRequest, StepRequest, TokenRole, WorkerRequest,
+    AuditRequest, DefinitionRequest, KeyRequest, QueueRequest, Request, SecretRequest, StepRequest, TokenRole,
+    WorkerRequest,
 };
 use serde::de::DeserializeOwned;
 
@@ -25,6 +26,7 @@ const MORE: &str = r#"
 {"Key":{"List":{"read":"stale"}}}
 {"Key":{"State":{"of":{"queue":"q","function":"f","key":"k"},"read":"stale"}}}
 {"Key":{"Change":{"request_id":"$ID","of":{"queue":"q","function":"f","key":"k"}}}}
+{"Audit":"Start"}
 {"Secret":{"List":"stale"}}
 {"Secret":{"Remove":{"request_id":"$ID","name":"db"}}}
 {"DrainNode":{"request_id":"$ID","node":"n","draining":true,"leaves":true,"shrinks":false}}
@@ -52,13 +54,13 @@ const PERMITTED: &[(&str, &str)] = &[
          change_definition start_run publish_event list_secrets",
     ),
     ("admin worker", "open_worker wait_work report_work report_output close_worker write_output"),
-    ("admin operator viewer", "members wait_content_hash authority list_tokens"),
+    ("admin operator viewer", "members wait_content_hash authority list_tokens list_audit"),
     ("admin operator", "drain_node label_node transfer_leader"),
     ("admin node", "join"),
     (
         "admin",
         "leave_node remove_node set_voters mark_content_hash copy_ledger read_copy renew_certificate rotate_authority \
-         abort_rotation revoke_key create_token revoke_token set_secret remove_secret",
+         abort_rotation revoke_key create_token revoke_token set_secret remove_secret start_audit",
     ),
 ];
 
@@ -115,6 +117,7 @@ fn the_table_is_tested_with_every_role_and_every_nested_request() {
         ("Worker(", variants::<WorkerRequest>()),
         ("Definition(", variants::<DefinitionRequest>()),
         ("Secret(", variants::<SecretRequest>()),
+        ("Audit(", variants::<AuditRequest>()),
     ] {
         let within = requests.iter().filter(|request| format!("{request:?}").starts_with(outer));
         // The nested variant follows the mark, the version and the outer variant.

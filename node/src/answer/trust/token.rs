@@ -6,6 +6,7 @@ use quorla_client::{
 };
 use quorla_ledger::{
     Command,
+    audit::AuditCommand,
     command::{CreateToken as Create, RedeemToken},
     ids::{NodeKey, Principal, TokenId},
     reply,
@@ -85,7 +86,11 @@ impl Dispatch {
                 .hint(OWN_TOKEN));
         }
         let led = self.term_led();
-        let reply::Reply::TokenRevoked = self.change(attempt, &Command::RevokeToken { token: token.id }).await? else {
+        let revoke = match self.is_audited() {
+            true => AuditCommand::RevokeToken { by: principal, token: token.id }.into(),
+            false => Command::RevokeToken { token: token.id },
+        };
+        let reply::Reply::TokenRevoked = self.change(attempt, &revoke).await? else {
             return Err(refuse::unexpected(attempt));
         };
         tracing::info!(token = %token.name, "a token is revoked");

@@ -73,6 +73,8 @@ impl Reader<'_> {
             arrays_bytes: self.bytes("retention.arrays_bytes", "4GiB", 1 << 20..=ENDED_ARRAY_BYTES_MAX),
             events: self.duration("retention.events", "1d", MINUTE..=span(EVENTS_AGE_MAX)),
             events_bytes: self.bytes("retention.events_bytes", "256MiB", 1 << 18..=EVENTS_BYTES_MAX),
+            audit: self.duration("retention.audit", "365d", MINUTE..=DAY * 3_650),
+            audit_bytes: self.bytes("retention.audit_bytes", "256MiB", 1 << 18..=4 << 30),
             logs: self.duration("retention.logs", "7d", MINUTE..=DAY * 3_650),
         }
     }

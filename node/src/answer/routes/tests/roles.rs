@@ -22,7 +22,7 @@ const PERMITTED: &[(&str, &str)] = &[
          await_steps",
     ),
     ("admin worker", "open_worker take_work report_work report_output write_output close_worker"),
-    ("admin operator viewer", "list_members get_config"),
+    ("admin operator viewer", "list_members get_config list_audit"),
     ("admin operator", "drain_node undrain_node"),
     ("admin", "set_secret remove_secret"),
 ];

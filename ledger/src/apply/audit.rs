@@ -1,0 +1,104 @@
+//! Writes and expires the rows of the audit log. A row is written in the same entry as its change, or not at all.
+
+mod decision;
+
+use crate::{
+    apply::{
+        Outcome,
+        token::check_person,
+        transaction::{Transaction, len},
+    },
+    audit::{self, AuditCommand, AuditHead, AuditLink, AuditRow},
+    definition::DefinitionOutcome,
+    ids::Principal,
+    ledger::Records,
+    limits::{AUDIT_TEXT_BYTES_MAX, EXPIRED_RECORDS_MAX},
+    principal::PrincipalRecord,
+    reply::{Refusal, Reply},
+    tables::{self, AUDIT_HEAD},
+};
+
+/// What a command is about to do, in the words of its row.
+pub(super) struct Decision {
+    by: Option<Principal>,
+    action: &'static str,
+    target: String,
+    /// Empty ones are left out.
+    details: Vec<String>,
+}
+
+impl<R: Records> Transaction<'_, R> {
+    pub(super) fn dispatch_audit(&mut self, command: AuditCommand) -> Outcome {
+        match command {
+            AuditCommand::Start { .. } => {
+                if !self.exists(&AUDIT_HEAD) {
+                    self.put(AUDIT_HEAD.to_vec(), AuditHead::default());
+                }
+                Ok(Reply::Recorded)
+            }
+            AuditCommand::Expire { last } => self.expire_audit(last),
+            AuditCommand::Introduce { principal, name } => {
+                check_person(&name)?;
+                // The record of a token, and with it the rights of its jobs, is never replaced.
+                if self.hot().name_of(principal).is_none() {
+                    self.save_principal(PrincipalRecord { principal, name, role: None, at: self.now() });
+                }
+                Ok(Reply::Recorded)
+            }
+            AuditCommand::RevokeToken { token, .. } => self.revoke_token(token),
+            AuditCommand::AbortRotation { root, .. } => self.remove_root(root),
+        }
+    }
+
+    /// Appends the row of a decision that has taken effect with this reply.
+    pub(super) fn record_decision(&mut self, decision: Decision, reply: &Reply) {
+        let Decision { by, action, target, mut details } = decision;
+        match reply {
+            Reply::Definition(DefinitionOutcome::Applied { changed: false, .. }) => return,
+            Reply::Definition(DefinitionOutcome::Applied { version, .. }) => details.push(format!("version {version}")),
+            _ => {}
+        }
+        details.retain(|detail| !detail.is_empty());
+        let mut head: AuditHead = self.read(&AUDIT_HEAD).unwrap_or_default();
+        let mut row = AuditRow {
+            sequence: head.newest.sequence + 1,
+            at_ms: self.now().0,
+            by: by.map(|by| hex(&by.0)),
+            by_name: by.and_then(|by| self.hot().name_of(by)).map(str::to_owned),
+            action: action.to_owned(),
+            target: printable(&target),
+            detail: printable(&details.join("; ")),
+            hash: String::new(),
+        };
+        row.hash = audit::hash(&head.newest.hash, &row);
+        head.bytes.0 += self.put(tables::audit_row(row.sequence), &row).0;
+        head.newest = AuditLink { sequence: row.sequence, hash: row.hash };
+        self.put(AUDIT_HEAD.to_vec(), head);
+    }
+
+    fn expire_audit(&mut self, last: u64) -> Outcome {
+        let row: AuditRow = self.read(&tables::audit_row(last)).ok_or(Refusal::ExpiryIsStale)?;
+        let mut head: AuditHead = self.read(&AUDIT_HEAD).ok_or(Refusal::ExpiryIsStale)?;
+        let rows = usize::try_from(last.saturating_sub(head.anchor.sequence)).unwrap_or(usize::MAX);
+        if rows > EXPIRED_RECORDS_MAX {
+            return Err(Refusal::CommandIsTooLarge);
+        }
+        for key in (head.anchor.sequence + 1..=last).map(tables::audit_row) {
+            head.bytes.0 = head.bytes.0.saturating_sub(len(&self.read_bytes(&key).unwrap_or_default()).0);
+            self.delete(key);
+        }
+        head.anchor = AuditLink { sequence: last, hash: row.hash };
+        self.put(AUDIT_HEAD.to_vec(), head);
+        Ok(Reply::Expired { records: u32::try_from(rows).expect("bounded above") })
+    }
+}
+
+fn hex(digest: &[u8; 32]) -> String {
+    blake3::Hash::from_bytes(*digest).to_string()
+}
+
+/// Cuts a text to its bound, and replaces control characters, with which a reason could look like another row.
+fn printable(text: &str) -> String {
+    let kept = text.char_indices().take_while(|(at, c)| at + c.len_utf8() <= AUDIT_TEXT_BYTES_MAX);
+    kept.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect()
+}

@@ -1,0 +1,49 @@
+//! Reads pages of the audit log. It checks no hash: that is up to the client.
+
+use std::ops::ControlFlow;
+
+use quorla_client::{
+    AuditPage, AuditQuery, AuditRow, ListOrder,
+    limits::{AUDIT_LISTED_MAX, LIST_RECORDS_MAX},
+};
+use quorla_ledger::{
+    audit::AuditHead,
+    record::MetaRecord,
+    tables::{self, Table},
+    version::RECORDS_PEOPLE,
+};
+
+use super::{Read, Reading, decode, unreadable};
+
+impl Reading {
+    pub(crate) fn audit_page(&self, query: &AuditQuery) -> Read<AuditPage> {
+        let AuditHead { anchor, newest, .. } = self.record(&tables::AUDIT_HEAD)?.unwrap_or_default();
+        let meta: MetaRecord = self.record(&tables::META)?.unwrap_or_default();
+        let mut room = query.limit.unwrap_or(AUDIT_LISTED_MAX).clamp(1, AUDIT_LISTED_MAX);
+        let (mut rows, mut next, mut looked) = (Vec::new(), None, 0);
+        let visit = |_: &[u8], value: &[u8]| {
+            // To a client that verifies the log, a damaged row is a missing one.
+            let Some(row) = decode::<AuditRow>(value) else { return ControlFlow::Continue(()) };
+            if room == 0 || looked >= LIST_RECORDS_MAX {
+                next = Some(row.sequence);
+                return ControlFlow::Break(());
+            }
+            looked += 1;
+            if query.matches(&row) {
+                rows.push(row);
+                room -= 1;
+            }
+            ControlFlow::Continue(())
+        };
+        let prefix = Table::Audit.prefix();
+        let walked = match query.order {
+            ListOrder::Oldest => self.view.scan_from(&prefix, &tables::audit_row(query.from.unwrap_or(0)), visit),
+            ListOrder::Newest => {
+                let above = query.from.map(|from| tables::audit_row(from.saturating_add(1)));
+                self.view.scan_back(&prefix, above.as_deref(), visit)
+            }
+        };
+        walked.map_err(|error| unreadable(&error))?;
+        Ok(AuditPage { rows, next, is_started: meta.command_version >= RECORDS_PEOPLE, anchor, newest })
+    }
+}

@@ -137,6 +137,9 @@ pub struct StateVersion {
     pub by: Option<String>,
     /// The earlier version that it repeats.
     pub rollback_to: Option<u64>,
+    /// The name of that key or token, if the cluster knows it.
+    #[serde(default)]
+    pub by_name: Option<String>,
 }
 
 /// What a function remembers for a key.

@@ -64,4 +64,7 @@ pub struct QuestionView {
     pub details: Option<Payload>,
     /// The answer, if there is one.
     pub answer: Option<String>,
+    /// Who gave it: a name, or the fingerprint of a key. None if it is the default answer.
+    #[serde(default)]
+    pub answer_by: Option<String>,
 }

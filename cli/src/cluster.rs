@@ -168,6 +168,9 @@ pub(crate) const fn disk_words(disk: NodeDisk) -> Option<&'static str> {
 /// `draining since …, moves what runs at …: why`.
 pub(crate) fn drain_words(drain: &DrainView) -> String {
     let mut words = format!("{} since {}", if drain.leaves { "leaving" } else { "draining" }, date(drain.since_ms));
+    if let Some(by) = &drain.by {
+        words.push_str(&format!(" by {}", crate::job::who(by)));
+    }
     if let Some(until_ms) = drain.until_ms {
         words.push_str(&format!(", moves running jobs at {}", date(until_ms)));
     }

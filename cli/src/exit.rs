@@ -144,6 +144,7 @@ mod tests {
             resumes: false,
         };
         JobView {
+            submitted_by: None,
             id: JobId::from_parts(1, 1),
             name: "job".into(),
             command: vec!["true".into()],

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::span_ms;
+use crate::job::{span_ms, who};
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 
@@ -137,7 +137,7 @@ fn until(token: &TokenView) -> String {
 }
 
 fn rows(tokens: &[TokenView], until: impl Fn(&TokenView) -> String) -> Document {
-    let mut table = Table::new(["NAME", "ROLE", "SINCE", "UNTIL", "NODE", "PERSON"]);
+    let mut table = Table::new(["NAME", "ROLE", "SINCE", "UNTIL", "NODE", "PERSON", "BY"]);
     for token in tokens {
         table.row([
             token.name.clone(),
@@ -146,6 +146,7 @@ fn rows(tokens: &[TokenView], until: impl Fn(&TokenView) -> String) -> Document 
             until(token),
             token.node.clone().unwrap_or_else(|| "-".to_owned()),
             token.person.clone().unwrap_or_else(|| "-".to_owned()),
+            token.by_name.as_deref().or(token.by.as_deref()).map_or_else(|| "-".to_owned(), who),
         ]);
     }
     Document { json: json(&tokens), table, ids: tokens.iter().map(|token| token.name.clone()).collect() }

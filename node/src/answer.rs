@@ -8,6 +8,7 @@
 //! change      proposes changes of the ledger
 //! reading     reads records of the ledger from one view
 //! refuse      turns refusals into errors for clients
+//! people      puts names into replies
 //! permission  checks the role of the client
 //! behind      answers requests that come over HTTP, also on a node without the ledger
 //! routes      lists the HTTP routes of all concepts
@@ -28,6 +29,7 @@ mod key;
 mod node;
 mod notify;
 mod output;
+mod people;
 mod permission;
 mod queue;
 mod reading;
@@ -242,7 +244,10 @@ impl Dispatch {
         };
         metrics::count_request(outcome.is_err());
         match outcome {
-            Ok((applied_index, reply)) => Response { applied_index, outcome: Ok(reply) },
+            Ok((applied_index, mut reply)) => {
+                self.name_people(&mut reply);
+                Response { applied_index, outcome: Ok(reply) }
+            }
             Err(error) => Response { applied_index: *self.consensus.applied().borrow(), outcome: Err(error) },
         }
     }

@@ -85,4 +85,7 @@ pub struct ArrayView {
     pub now_ms: u64,
     /// Who paused it, while it has not ended.
     pub paused: Option<PauseView>,
+    /// Who submitted it: a name, or the fingerprint of a key.
+    #[serde(default)]
+    pub submitted_by: Option<String>,
 }

@@ -31,4 +31,7 @@ pub struct DrainView {
     pub reason: Option<String>,
     /// Whether the node is forgotten once nothing runs there and its process has stopped.
     pub leaves: bool,
+    /// Who began the drain: a name, or the fingerprint of a key. Recorded once the audit log is started.
+    #[serde(default)]
+    pub by: Option<String>,
 }

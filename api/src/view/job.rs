@@ -268,6 +268,9 @@ pub struct JobView {
     /// If it is a run of a definition with steps: all of them, in order.
     #[serde(default)]
     pub run_steps: Vec<RunStepView>,
+    /// Who submitted it: a name, or the fingerprint of a key. Set where a job is looked up or explained, and in its history.
+    #[serde(default)]
+    pub submitted_by: Option<String>,
 }
 
 /// A job as a row of a list.

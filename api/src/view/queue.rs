@@ -14,6 +14,9 @@ pub struct PauseView {
     pub since_ms: u64,
     /// What was said.
     pub reason: Option<String>,
+    /// The name of that key or token, if the cluster knows it.
+    #[serde(default)]
+    pub by_name: Option<String>,
 }
 
 /// A queue that has jobs that have not ended, or is paused. Tasks of arrays count as jobs.

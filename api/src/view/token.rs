@@ -22,6 +22,9 @@ pub struct TokenView {
     /// The person who holds it.
     #[serde(default)]
     pub person: Option<String>,
+    /// The name of that key or token, if the cluster knows it.
+    #[serde(default)]
+    pub by_name: Option<String>,
 }
 
 /// A token that was made, with what its text needs beside the secret.

@@ -89,6 +89,9 @@ pub struct RevokedKey {
     pub by: Option<String>,
     /// Why.
     pub reason: Option<String>,
+    /// The name of that key or token, if the cluster knows it.
+    #[serde(default)]
+    pub by_name: Option<String>,
 }
 
 /// The roots of the cluster's certificates, who has which, and which keys are refused.

@@ -70,6 +70,7 @@ mod tests {
 
     fn array(now_ms: u64, succeeded: u32) -> ArrayView {
         ArrayView {
+            submitted_by: None,
             id: JobId::array_from_parts(1, 1),
             name: "array".into(),
             command: vec!["true".into()],
@@ -101,7 +102,7 @@ mod tests {
         assert_eq!(pace.per_1000_s(&array(20_000, 40)), Some(2_000));
         assert_eq!(pace.left_ms(&array(20_000, 40)), Some(30_000));
         assert_eq!(pace.left_ms(&array(20_000, 20)), None, "nothing ends");
-        let pause = quorla_client::PauseView { by: String::new(), since_ms: 0, reason: None };
+        let pause = quorla_client::PauseView { by: String::new(), since_ms: 0, reason: None, by_name: None };
         let paused = ArrayView { paused: Some(pause), ..array(20_000, 40) };
         assert_eq!(pace.left_ms(&paused), None, "nobody knows until when");
         let mut backing_off = array(20_000, 40);

@@ -66,6 +66,7 @@ pub(super) fn document(job: &JobView) -> Document {
     table.maybe("retry of", job.retry_of);
     table.maybe("step of", job.step_of);
     table.pair("submitted", date(job.submitted_ms));
+    table.maybe("submitted by", job.submitted_by.as_deref().map(who));
     table.maybe("started", job.started_ms.map(date));
     table.maybe("ended", job.ended_ms.map(date));
     table.maybe("node", job.node.as_ref());
@@ -89,8 +90,9 @@ fn add_question(table: &mut Table, question: &QuestionView) {
     );
     table.maybe("time for an answer", question.until_ms.map(date));
     table.maybe("answer after that", question.otherwise.as_ref());
-    table.maybe("answered by", Some(question.answered_by.join(", ")).filter(|names| !names.is_empty()));
+    table.maybe("who may answer", Some(question.answered_by.join(", ")).filter(|names| !names.is_empty()));
     table.maybe("answer", question.answer.as_ref());
+    table.maybe("answered by", question.answer_by.as_deref().map(who));
 }
 
 /// The state, and for a job that has steps, what it waits for.
@@ -106,11 +108,11 @@ pub(super) fn stands(phase: Option<JobPhase>, state: JobState) -> String {
     }
 }
 
-/// Since when something is paused, by which key, and why.
+/// Since when something is paused, by whom, and why.
 pub(crate) fn held(pause: &PauseView) -> String {
-    let by: String = pause.by.chars().take(PRINCIPAL_CHARS_SHOWN).collect();
+    let by = pause.by_name.clone().unwrap_or_else(|| who(&pause.by));
     let reason = pause.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
-    format!("since {}, by the key {by}{reason}", date(pause.since_ms))
+    format!("since {}, by {by}{reason}", date(pause.since_ms))
 }
 
 /// The name of a token, or the beginning of the fingerprint of a key.

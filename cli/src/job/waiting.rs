@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn whoever_waits_for_a_paused_queue_is_told_what_resumes_it() {
-        let pause = quorla_client::PauseView { by: "ab".to_owned(), since_ms: 1, reason: None };
+        let pause = quorla_client::PauseView { by: "ab".to_owned(), since_ms: 1, reason: None, by_name: None };
         let held = JobExplanation { queue_paused: Some(pause.clone()), ..explained("queued", &[]) };
         assert_eq!(words(&held).as_deref(), Some("no node takes it (to resume: quorla queue resume default)"));
         let mut held = explained("delayed", &[]);

@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn a_misspelt_queue_is_said_not_to_have_been_paused_and_the_nearest_that_is_is_named() {
-        let pause = PauseView { by: "ab".to_owned(), since_ms: 1, reason: None };
+        let pause = PauseView { by: "ab".to_owned(), since_ms: 1, reason: None, by_name: None };
         let bulk = QueueView { paused: Some(pause), ..QueueView::idle("bulk") };
         let queues = [QueueView::idle("blks"), bulk];
         assert_eq!(was_open("bulk", &queues), None);

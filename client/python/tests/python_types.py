@@ -28,6 +28,7 @@ RECEIVED = [
     "DefinitionSummary",
     "EventPublished",
     "SecretView",
+    "AuditRow",
 ]
 """Types of the document that become classes. Fields of all other object types are plain dictionaries."""
 ARGUMENTS = {"command", "function"}

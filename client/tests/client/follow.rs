@@ -36,6 +36,7 @@ fn page(pieces: Vec<OutputPiece>, next: u64, caught_up: bool) -> OutputPage {
 
 pub(crate) fn ended() -> Box<JobView> {
     Box::new(JobView {
+        submitted_by: None,
         id: JOB,
         name: "job".into(),
         command: vec!["true".into()],

@@ -10,7 +10,7 @@ use crate::{
     codec,
     command::{DrainNode, DrainOrder, Request, RevokeKey},
     event::Event,
-    ids::{JobId, KeyId, NodeId},
+    ids::{JobId, KeyId, NodeId, Principal},
     ledger::Records,
     limits::{Limit, REVOKED_FOR_MAX},
     outcome::StopCause,
@@ -19,6 +19,7 @@ use crate::{
     spec::check::within,
     tables,
     units::Millis,
+    version::RECORDS_PEOPLE,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -30,7 +31,8 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         let mut record = self.node(node)?.record.clone();
-        let drain = drain.map(|order| Drain::ordered(record.drain.as_ref(), order, self.now()));
+        let by = self.knows(RECORDS_PEOPLE).then_some(request.principal);
+        let drain = drain.map(|order| Drain::ordered(record.drain.as_ref(), order, by, self.now()));
         if record.drain != drain {
             let draining = drain.is_some();
             record.drain = drain;
@@ -80,7 +82,8 @@ impl<R: Records> Transaction<'_, R> {
         let (key, by, until) = (KeyId(record.key.0), Some(request.principal), self.now().after(REVOKED_FOR_MAX));
         self.revoke_key(RevokeKey { key, by, reason: reason.clone(), until })?;
         let order = DrainOrder { deadline: None, reason, leaves: true, shrinks: true };
-        record.drain = Some(Drain::ordered(record.drain.as_ref(), order, self.now()));
+        let by = by.filter(|_| self.knows(RECORDS_PEOPLE));
+        record.drain = Some(Drain::ordered(record.drain.as_ref(), order, by, self.now()));
         self.release_reservation(node);
         self.save_node(record);
         self.happen(Event::NodeDrained { node, draining: true });
@@ -101,7 +104,8 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn forget_node(&mut self, node: NodeId) {
         let at = self.now();
         let NodeRecord { key, name, drain, host, .. } = self.node(node).expect("the caller looked").record.clone();
-        let drain = drain.unwrap_or(Drain { since: at, until: None, reason: None, leaves: true, shrinks: false });
+        let drain =
+            drain.unwrap_or(Drain { since: at, until: None, reason: None, leaves: true, shrinks: false, by: None });
         let departed = DepartedRecord { id: node, key, name, at, drain, host };
         // A token that it came with would keep its name from others.
         self.forget_tokens_of(departed.key);
@@ -118,7 +122,7 @@ impl<R: Records> Transaction<'_, R> {
 
 impl Drain {
     /// The order carried out at `now` on a node that drains like this, or does not.
-    fn ordered(former: Option<&Self>, order: DrainOrder, now: Millis) -> Self {
+    fn ordered(former: Option<&Self>, order: DrainOrder, by: Option<Principal>, now: Millis) -> Self {
         let DrainOrder { deadline, reason, leaves, shrinks } = order;
         Self {
             since: former.map_or(now, |former| former.since),
@@ -126,6 +130,7 @@ impl Drain {
             reason: reason.or(former.and_then(|former| former.reason.clone())),
             leaves: leaves || former.is_some_and(|former| former.leaves),
             shrinks: shrinks || former.is_some_and(|former| former.shrinks),
+            by: former.map_or(by, |former| former.by),
         }
     }
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     disk::DiskLevel,
-    ids::{BootId, Epoch, NodeId, NodeKey},
+    ids::{BootId, Epoch, NodeId, NodeKey, Principal},
     spec::Resources,
     units::Millis,
 };
@@ -59,6 +59,9 @@ pub struct Drain {
     pub leaves: bool,
     /// Whether its vote may go though nobody takes it.
     pub shrinks: bool,
+    /// Who began it, if that was recorded.
+    #[serde(default)]
+    pub by: Option<Principal>,
 }
 
 /// A node or worker that left: who it was, for the histories that name it, and for when a node comes back.

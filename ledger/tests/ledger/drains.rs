@@ -170,10 +170,13 @@ fn what_is_not_said_again_stays_and_since_is_the_first_time() {
     world.pass(10);
     world.order(node, leaving());
     let until = Some(first.after(Millis(100)));
-    assert_eq!(drain(&world, node), Some(Drain { since: first, until, reason: reason.clone(), leaves, shrinks }));
+    assert_eq!(
+        drain(&world, node),
+        Some(Drain { since: first, until, reason: reason.clone(), leaves, shrinks, by: None })
+    );
     world.order(node, within(5));
     let until = Some(Millis(world.now + 5));
-    assert_eq!(drain(&world, node), Some(Drain { since: first, until, reason, leaves, shrinks }));
+    assert_eq!(drain(&world, node), Some(Drain { since: first, until, reason, leaves, shrinks, by: None }));
     world.register(1, slots(1));
     assert_eq!(drain(&world, node).unwrap().until, until, "a restart changes nothing");
     world.drain(node, false);

@@ -72,6 +72,7 @@ impl Dispatch {
         let kept = reading.array(query.job)?.ok_or_else(|| refuse::unknown_job(attempt, query.job))?;
         let mut shown = status(&kept, reading.spec(kept.record.id)?);
         shown.now_ms = self.consensus.ledger_time().0;
+        shown.submitted_by = Some(self.name_of(kept.record.principal));
         shown.reason = shown.reason.or_else(|| self.why_array_waits(&kept));
         Ok((reading.applied_index(), Reply::Array(Box::new(shown))))
     }
@@ -90,7 +91,7 @@ impl Dispatch {
             return None;
         }
         if let Some(pause) = paused(&kept.progress) {
-            return Some(format!("it {}", paused_words(pause)));
+            return Some(format!("it {}", paused_words(pause, self.known_name(pause.by).as_deref())));
         }
         self.why_waiting(kept.record.id, &kept.record.demand)
     }
@@ -191,6 +192,7 @@ fn job(kept: &Kept, spec: Option<JobSpec>) -> JobView {
         origin,
         run_steps: Vec::new(),
         question: None,
+        submitted_by: None,
     }
 }
 
@@ -220,6 +222,7 @@ fn status(kept: &Kept, spec: Option<JobSpec>) -> ArrayView {
         ended_ms: progress.ended_at().map(|at| at.0),
         now_ms: 0,
         paused: paused(progress).map(shown_pause),
+        submitted_by: None,
     }
 }
 

@@ -29,7 +29,8 @@ use view::NodeNames;
 impl Dispatch {
     pub(super) async fn info(&self, query: JobQuery) -> Result<(u64, Reply), ErrorBody> {
         let reading = self.read("look up a job", query.read).await?;
-        let shown = self.show(&reading, query.job, None, "look up a job")?;
+        let mut shown = self.show(&reading, query.job, None, "look up a job")?;
+        shown.submitted_by = self.submitter_name(&reading, query.job)?;
         Ok((reading.applied_index(), Reply::Job(Box::new(shown))))
     }
 
@@ -63,7 +64,8 @@ impl Dispatch {
         let applied_index = reading.applied_index();
         let told = self.look(move |dispatch| {
             let record = reading.job(query.job)?.ok_or_else(|| refuse::no_record(attempt, query.job))?;
-            let job = dispatch.show_record(&reading, &record)?;
+            let mut job = dispatch.show_record(&reading, &record)?;
+            job.submitted_by = Some(dispatch.name_of(record.principal));
             let (events, whole) = events(&reading, &record)?;
             let had_none = !record.id.is_plain() && record.attempts_made == 0;
             let begins = events.first().is_some_and(|event| event.sequence == record.first_event);
@@ -106,7 +108,8 @@ impl Dispatch {
         let names = self.names_of(reading, record)?;
         let mut shown = view::job(record, spec, &names);
         shown.steps = reading.steps_of(record)?;
-        run::complete(reading, record, &mut shown)?;
+        let pauser = record.run().and(record.paused.as_ref()).and_then(|pause| self.known_name(pause.by));
+        run::complete(reading, record, pauser.as_deref(), &mut shown)?;
         if shown.function.is_some() {
             call::complete(reading, record, &mut shown)?;
         }

@@ -207,7 +207,15 @@ fn shown(version: u64, record: &StateRecord) -> StateVersion {
         StateSource::Reset(by) => (None, Some(by), None),
         StateSource::Rollback { by, to } => (None, Some(by), Some(*to)),
     };
-    StateVersion { version, at_ms: at.0, bytes, job, by: by.map(|by| KeyId(by.0).to_string()), rollback_to }
+    StateVersion {
+        version,
+        at_ms: at.0,
+        bytes,
+        job,
+        by: by.map(|by| KeyId(by.0).to_string()),
+        rollback_to,
+        by_name: None,
+    }
 }
 
 /// A place in the list, as a page gives it.

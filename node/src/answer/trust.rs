@@ -229,6 +229,7 @@ fn show_revoked(record: &ledger::Revocation) -> RevokedKey {
         since_ms: record.at.0,
         by: record.by.map(|by| KeyId(by.0).to_string()),
         reason: record.reason.clone(),
+        by_name: None,
     }
 }
 

@@ -60,6 +60,10 @@ class JobView(TypedDict):
     """If it is a step: the job that requested it."""
     steps: int
     """How many steps it has requested."""
+    submitted_by: str | None
+    """Who submitted it: a name, or the fingerprint of a key. Set where a job is looked up or explained, and in its
+    history.
+    """
     submitted_ms: int
     """When it was accepted."""
     tasks: dict[str, int] | None
@@ -294,6 +298,27 @@ class SecretView(TypedDict):
     """Its name."""
     version: int
     """How often it was set."""
+
+
+class AuditRow(TypedDict):
+    """One decision. This is also the stored form of the row."""
+
+    action: str
+    """What was done, such as `job.cancel`."""
+    at_ms: int
+    """When, in milliseconds since 1970 of the cluster's clock."""
+    by: str | None
+    """The fingerprint of the token or key that asked; none: the cluster itself."""
+    by_name: str | None
+    """The name that it had then, if the cluster knew it."""
+    detail: str
+    """More about it, such as the reason. Never the value of a secret."""
+    hash: str
+    """BLAKE3 of the hash of the row before and of all other fields, in hexadecimal."""
+    sequence: int
+    """Its number, from 1 on and without gaps."""
+    target: str
+    """What it was done to: an id or a name."""
 
 
 class Options(TypedDict, total=False):

@@ -208,7 +208,7 @@ fn node() -> NodeRecord {
 
 fn drain() -> Drain {
     let reason = Some("new disks".into());
-    Drain { since: Millis(6), until: Some(Millis(7)), reason, leaves: true, shrinks: false }
+    Drain { since: Millis(6), until: Some(Millis(7)), reason, leaves: true, shrinks: false, by: None }
 }
 
 fn departed() -> DepartedRecord {

@@ -16,8 +16,8 @@ use crate::answer::{
 /// Steps that a reason names.
 const NAMED_MAX: usize = 3;
 
-/// Adds the steps to the view of a job, if it is a run that has some.
-pub(crate) fn complete(reading: &Reading, record: &JobRecord, shown: &mut JobView) -> Told<()> {
+/// Adds the steps to the view of a job, if it is a run that has some. `pauser` is the name of who paused it.
+pub(crate) fn complete(reading: &Reading, record: &JobRecord, pauser: Option<&str>, shown: &mut JobView) -> Told<()> {
     let Some(run) = record.run() else { return Ok(()) };
     let plan = reading.run_plan(record.id)?;
     shown.command.clear();
@@ -36,7 +36,7 @@ pub(crate) fn complete(reading: &Reading, record: &JobRecord, shown: &mut JobVie
         shown.run_steps.push(RunStepView { name: planned.name.clone(), state, reason, job });
     }
     if matches!(record.state, JobState::RunningSteps { .. }) {
-        shown.reason = Some(why_running(record, run, &shown.run_steps));
+        shown.reason = Some(why_running(record, run, pauser, &shown.run_steps));
     } else if shown.state == Shown::Cancelled && run.stop.is_none() && shown.reason.is_none() {
         let cancelled = shown.run_steps.iter().find(|step| step.state == RunStepState::Cancelled);
         shown.reason = cancelled.map(|step| format!("its step {} was cancelled", step.name));
@@ -64,12 +64,12 @@ fn why_no_job(run: &RunProgress, plan: &[PlannedStep], planned: &PlannedStep, st
     })
 }
 
-fn why_running(record: &JobRecord, run: &RunProgress, steps: &[RunStepView]) -> String {
+fn why_running(record: &JobRecord, run: &RunProgress, pauser: Option<&str>, steps: &[RunStepView]) -> String {
     let live = steps.iter().flat_map(|step| &step.job).filter(|job| !job.state.is_ended());
     let live = listed(&live.map(|job| format!("{} ({})", job.name, job.state)).collect::<Vec<_>>());
     match (stopped(run), &record.paused, live) {
         (Some(stopped), _, Some(live)) => format!("it {stopped}, and waits for {live}"),
-        (None, Some(pause), _) => format!("it starts no more steps, because it {}", paused_words(pause)),
+        (None, Some(pause), _) => format!("it starts no more steps, because it {}", paused_words(pause, pauser)),
         (None, None, Some(live)) => format!("it waits for {live}"),
         _ => "it continues as soon as the cluster has room for its next step".to_owned(),
     }

@@ -9,19 +9,15 @@ use quorla_client::{
 };
 use quorla_ledger::{
     definition::{DefinitionRecord, DefinitionRefusal, NoteRecord, RunRecord},
-    ids::{Principal, TokenId},
     units::Millis,
 };
 
 use super::{Told, calendar, refuse};
-use crate::{
-    answer::{
-        Dispatch,
-        job::{list::summary_of, view, waiting::shown_pause},
-        reading::Reading,
-        refuse::bounded,
-    },
-    identity::KeyId,
+use crate::answer::{
+    Dispatch,
+    job::{list::summary_of, view, waiting::shown_pause},
+    reading::Reading,
+    refuse::bounded,
 };
 
 impl Dispatch {
@@ -118,7 +114,11 @@ impl Dispatch {
             name: record.name,
             version: record.version,
             on: record.on,
-            paused: record.paused.map(|pause| PauseView { by: self.name_of(pause.by), ..shown_pause(&pause) }),
+            paused: record.paused.map(|pause| PauseView {
+                by: self.name_of(pause.by),
+                by_name: self.known_name(pause.by),
+                ..shown_pause(&pause)
+            }),
             next_due_ms: record.next_due.map(|due| due.0),
             last_run: newest.map_or(Ok(None), |run| summary_of(reading, run.job))?,
         })
@@ -155,13 +155,6 @@ impl Dispatch {
         let reading = self.read(attempt, read).await?;
         let record = reading.definition(name)?.ok_or_else(|| refuse::unknown(attempt, name))?;
         Ok((reading, record))
-    }
-
-    /// The name of a principal's token, or else its fingerprint.
-    pub(crate) fn name_of(&self, principal: Principal) -> String {
-        let token =
-            self.consensus.inspect(|ledger| Some(ledger.trust().tokens().find(TokenId(principal.0))?.name.clone()));
-        token.unwrap_or_else(|| KeyId(principal.0).to_string())
     }
 }
 

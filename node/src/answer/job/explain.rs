@@ -18,7 +18,7 @@ use crate::answer::{
     Dispatch, array,
     job::{
         view,
-        waiting::{NoRecords, paused_words, shown_pause, words},
+        waiting::{NoRecords, named_words, paused_words, shown_pause},
     },
     node::drain,
     reading::Reading,
@@ -37,12 +37,14 @@ impl Dispatch {
         let attempt = "explain a job";
         let reading = self.read(attempt, query.read).await?;
         if query.job.is_array() {
-            let explanation = self.explain_array(&reading, query.job)?;
+            let mut explanation = self.explain_array(&reading, query.job)?;
+            explanation.job.submitted_by = self.submitter_name(&reading, query.job)?;
             return Ok((reading.applied_index(), Reply::Explained(Box::new(explanation))));
         }
         let record = reading.job(query.job)?.ok_or_else(|| refuse::no_record(attempt, query.job))?;
         let mut job = self.recorded(&reading, &record, reading.spec_of(record.id)?)?;
         job.reason = job.reason.or_else(|| self.why_stranded(&record));
+        job.submitted_by = Some(self.name_of(record.principal));
         let standing = match &record.state {
             JobState::Queued { .. } => {
                 let pause = record.paused.as_ref();
@@ -125,17 +127,19 @@ impl Standing {
                 Some(format!("{name} has room for it; it is about to be assigned"))
             }
             Some(Waiting::Resume) => match pause {
-                Some(pause) => Some(format!("it {}", paused_words(pause))),
+                Some(pause) => Some(format!("it {}", paused_words(pause, ledger.name_of(pause.by)))),
                 None => {
                     let array = job.of_task().and_then(|(array, _)| ledger.array(array));
                     let pause = array.and_then(|(_, progress)| progress.paused.as_ref());
                     Some(pause.map_or_else(
                         || "its array is paused".into(),
-                        |pause| format!("its array {}", paused_words(pause)),
+                        |pause| format!("its array {}", paused_words(pause, ledger.name_of(pause.by))),
                     ))
                 }
             },
-            _ => waiting.and_then(|waiting| words(waiting, demand.function())),
+            _ => waiting.and_then(|waiting| {
+                named_words(waiting, demand.function(), |by| ledger.name_of(by).map(str::to_owned))
+            }),
         };
         let why = why.unwrap_or_else(|| "it left the queue while this was looked up; ask again".into());
         Self { why, ahead: ledger.ahead_of(job), nodes }

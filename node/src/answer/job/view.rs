@@ -16,6 +16,7 @@ use quorla_ledger::{
 
 use crate::answer::{
     job::{convert, waiting::shown_pause},
+    people::fingerprint,
     worker::function,
 };
 
@@ -73,6 +74,7 @@ pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) 
         steps: 0,
         origin,
         run_steps: Vec::new(),
+        submitted_by: None,
         question: record
             .question()
             .map(|asked| Box::new(question(record, asked, details.filter(|details| !details.is_empty())))),
@@ -87,6 +89,7 @@ fn question(record: &JobRecord, question: &Question, details: Option<Payload>) -
         answered_by: question.answered_by.clone(),
         details,
         answer: question.answer.as_ref().map(|answer| answer.text.clone()),
+        answer_by: question.answer.as_ref().and_then(|answer| answer.by).map(fingerprint),
     }
 }
 

@@ -6,17 +6,14 @@ use quorla_client::PauseView;
 use quorla_ledger::{
     Records,
     explain::Waiting,
-    ids::JobId,
+    ids::{JobId, Principal},
     limits::FUNCTION_LABEL_PREFIX,
     record::{JobRecord, JobState, Pause},
     reply::Rejection,
     spec::{Demand, Lack},
 };
 
-use crate::{
-    answer::{Dispatch, job::view},
-    identity::KeyId,
-};
+use crate::answer::{Dispatch, job::view, people::fingerprint};
 
 /// Characters of a principal's fingerprint that are enough to tell it from others.
 const PRINCIPAL_CHARS_SHOWN: usize = 16;
@@ -47,7 +44,7 @@ impl Dispatch {
             _ => return None,
         }
         match &record.paused {
-            Some(pause) => Some(format!("it {}", paused_words(pause))),
+            Some(pause) => Some(format!("it {}", paused_words(pause, self.known_name(pause.by).as_deref()))),
             None => self.why_waiting(record.id, &record.demand),
         }
     }
@@ -58,12 +55,25 @@ impl Dispatch {
 
     /// The same, of what the caller knows to be queued.
     pub(crate) fn why_waiting(&self, job: JobId, demand: &Demand) -> Option<String> {
-        words(self.consensus.inspect(|ledger| ledger.why_waiting(job, &NoRecords))?, demand.function())
+        let waiting = self.consensus.inspect(|ledger| ledger.why_waiting(job, &NoRecords))?;
+        named_words(waiting, demand.function(), |by| self.known_name(by))
+    }
+}
+
+/// As [`words`], with the name of who paused the job's queue.
+pub(super) fn named_words(
+    waiting: Waiting,
+    function: Option<&str>,
+    name_of: impl Fn(Principal) -> Option<String>,
+) -> Option<String> {
+    match waiting {
+        Waiting::Queue(pause) => Some(format!("its queue {}", paused_words(&pause, name_of(pause.by).as_deref()))),
+        other => words(other, function),
     }
 }
 
 /// In words; of a job that calls a function, which workers take and nodes don't.
-pub(crate) fn words(waiting: Waiting, function: Option<&str>) -> Option<String> {
+fn words(waiting: Waiting, function: Option<&str>) -> Option<String> {
     let taker = if function.is_some() { "worker" } else { "node" };
     match waiting {
         Waiting::Planner(_) => Some(format!("a {taker} has room for it; it is about to be assigned")),
@@ -87,7 +97,7 @@ pub(crate) fn words(waiting: Waiting, function: Option<&str>) -> Option<String> 
         Waiting::Cancellation => Some("its array was cancelled, and it is about to end".into()),
         Waiting::Tasks(tasks) => Some(format!("{}, and none waits", view::tasks_run(tasks))),
         Waiting::Resume => Some("it is paused".into()),
-        Waiting::Queue(pause) => Some(format!("its queue {}", paused_words(&pause))),
+        Waiting::Queue(pause) => Some(format!("its queue {}", paused_words(&pause, None))),
         Waiting::Steps(steps) => Some(format!("it waits for {}", view::steps(steps))),
         Waiting::LastSteps(steps) => Some(format!("it has ended its work, and {} must end too", view::steps(steps))),
         Waiting::Answer => Some("it waits for an answer: quorla job answer ID ANSWER".into()),
@@ -100,14 +110,15 @@ pub(crate) fn words(waiting: Waiting, function: Option<&str>) -> Option<String> 
 }
 
 /// Who paused it, and what was said; when is a number beside it.
-pub(crate) fn paused_words(pause: &Pause) -> String {
-    let by: String = KeyId(pause.by.0).to_string().chars().take(PRINCIPAL_CHARS_SHOWN).collect();
+pub(crate) fn paused_words(pause: &Pause, name: Option<&str>) -> String {
+    let key = || format!("the key {}", &fingerprint(pause.by)[..PRINCIPAL_CHARS_SHOWN]);
     let reason = pause.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
-    format!("is paused by the key {by}{reason}")
+    format!("is paused by {}{reason}", name.map_or_else(key, str::to_owned))
 }
 
+/// Without the name, which `people.rs` adds.
 pub(crate) fn shown_pause(pause: &Pause) -> PauseView {
-    PauseView { by: KeyId(pause.by.0).to_string(), since_ms: pause.since.0, reason: pause.reason.clone() }
+    PauseView { by: fingerprint(pause.by), since_ms: pause.since.0, reason: pause.reason.clone(), by_name: None }
 }
 
 fn lacks(rejection: &Rejection) -> String {

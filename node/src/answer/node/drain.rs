@@ -19,6 +19,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::{
     answer::{
         Dispatch,
+        people::fingerprint,
         refuse::{self, bounded},
     },
     front::Caller,
@@ -153,7 +154,7 @@ pub(super) fn unknown_node(attempt: &str, name: &str) -> ErrorBody {
 pub(crate) fn shown(drain: &Drain) -> DrainView {
     let Drain { since, until, reason, leaves, .. } = drain;
     let until_ms = until.map(|until| until.0);
-    DrainView { since_ms: since.0, until_ms, reason: reason.clone(), leaves: *leaves }
+    DrainView { since_ms: since.0, until_ms, reason: reason.clone(), leaves: *leaves, by: drain.by.map(fingerprint) }
 }
 
 /// The same in words, at this time of the ledger.
@@ -189,6 +190,7 @@ mod tests {
     #[test]
     fn a_drain_says_since_when_until_when_and_why() {
         let drain = |until, reason: Option<&str>, leaves| Drain {
+            by: None,
             since: Millis(5_000),
             until,
             reason: reason.map(str::to_owned),

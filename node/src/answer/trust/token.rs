@@ -147,5 +147,6 @@ fn show(token: &Token) -> TokenView {
         by: token.by.map(|by| KeyId(by.0).to_string()),
         node: token.joined.as_ref().map(|joined| joined.name.clone()),
         person: token.person.clone(),
+        by_name: None,
     }
 }

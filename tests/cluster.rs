@@ -2,6 +2,7 @@
 //!
 //! A claim is checked by what a client sees, by the processes of jobs and by the replicas' hashes; nothing here is timed.
 
+mod access;
 mod addresses;
 mod any_node;
 mod api;

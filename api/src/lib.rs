@@ -28,6 +28,7 @@ mod secret;
 mod step;
 mod suggest;
 pub mod text;
+mod token_limits;
 mod view;
 
 pub use audit::*;
@@ -47,4 +48,5 @@ pub use role::*;
 pub use secret::*;
 pub use step::*;
 pub use suggest::nearest;
+pub use token_limits::*;
 pub use view::*;

@@ -266,3 +266,5 @@ pub const RETRY_MS_MAX: u64 = DEDUP_WINDOW_MS / 2;
 pub const PERSON_BYTES_MAX: usize = 254;
 /// Rows in a page of the audit log.
 pub const AUDIT_LISTED_MAX: u32 = 250;
+/// Queues, and prefixes of names, to which one token can be limited.
+pub const TOKEN_SCOPES_MAX: usize = 8;

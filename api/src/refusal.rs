@@ -67,6 +67,8 @@ pub enum ErrorCode {
     AttemptIsOver,
     /// The job has requested this step with another input before.
     StepDiffers,
+    /// The token has as many live jobs, or bytes of them, as its quota allows.
+    QuotaExceeded,
 }
 
 /// How one try of a request ended. `N` names a server.
@@ -128,6 +130,7 @@ impl ErrorCode {
             Self::NodeIsAway => "node_is_away",
             Self::AttemptIsOver => "attempt_is_over",
             Self::StepDiffers => "step_differs",
+            Self::QuotaExceeded => "quota_exceeded",
         }
     }
 

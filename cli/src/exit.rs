@@ -73,7 +73,9 @@ impl Exit {
             ErrorCode::NotLeader | ErrorCode::NoQuorum | ErrorCode::ShuttingDown | ErrorCode::NodeIsAway => {
                 Self::UNAVAILABLE
             }
-            ErrorCode::LimitExceeded | ErrorCode::Overloaded | ErrorCode::DiskIsLow => Self::LIMITED,
+            ErrorCode::LimitExceeded | ErrorCode::QuotaExceeded | ErrorCode::Overloaded | ErrorCode::DiskIsLow => {
+                Self::LIMITED
+            }
             ErrorCode::OutcomeUnknown => Self::UNKNOWN,
             _ => Self::OTHER,
         }

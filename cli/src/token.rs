@@ -1,17 +1,18 @@
 //! `quorla token`: manages tokens, which give access without a certificate.
 
 use clap::{Args, Subcommand, ValueEnum};
-use quorla_client::{Token, TokenOptions, TokenRole, TokenTerms, TokenView};
+use quorla_client::{Token, TokenLimits, TokenOptions, TokenRole, TokenTerms, TokenView};
 use serde_json::json;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{span_ms, who};
+use crate::job::{bytes, span_ms, who};
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 
 const CREATE_EXAMPLES: &str = "Examples:\n  quorla token create --name ci --expires 30d\n  \
     quorla token create --role admin --expires 8h\n  quorla token create --name resizer --role worker --expires 90d\n  \
+    quorla token create --name team-a --queue a --name-prefix a- --live-jobs-max 1000\n  \
     quorla token create --name ci --replace\n\n\
     Use the token with `quorla login TOKEN`, or in the environment variable QUORLA_TOKEN. It is shown once: the \
     cluster stores only a digest of it. Tokens of administrators also expire after 24 hours, unless --expires says \
@@ -22,7 +23,7 @@ pub(crate) enum TokenCommand {
     /// Create a token that gives a user or a program access
     #[command(after_help = CREATE_EXAMPLES)]
     Create(Create),
-    /// List the tokens with their role, their expiry, and the node that joined with each
+    /// List the tokens with their role, their expiry, their holder and their limits
     #[command(after_help = "Examples:\n  quorla token list\n  quorla token list -o json")]
     List,
     /// Revoke a token on every node, and close its connections
@@ -47,6 +48,18 @@ pub(crate) struct Create {
     /// Person who holds the token, such as an e-mail address; shown instead of the token's name
     #[arg(long, value_name = "PERSON")]
     person: Option<String>,
+    /// Let it submit and change only jobs in this queue; repeatable
+    #[arg(long = "queue", value_name = "QUEUE")]
+    queues: Vec<String>,
+    /// Let it submit and change only jobs whose names begin with this text; repeatable
+    #[arg(long = "name-prefix", value_name = "TEXT")]
+    name_prefixes: Vec<String>,
+    /// Let it have at most this many jobs and tasks that have not ended
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    live_jobs_max: Option<u64>,
+    /// Let those jobs take at most this much of the ledger, such as 64MiB
+    #[arg(long, value_name = "SIZE", value_parser = bytes)]
+    live_bytes_max: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -73,7 +86,10 @@ pub(crate) struct Revoke {
 pub(crate) async fn run(command: TokenCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let Connected { client, profile, .. } = session.connect().await?;
     match command {
-        TokenCommand::Create(Create { name, expires, role, replace, person }) => {
+        TokenCommand::Create(create) => {
+            let Create { name, expires, role, replace, person, queues, name_prefixes, live_jobs_max, live_bytes_max } =
+                create;
+            let limits = TokenLimits { queues, name_prefixes, live_jobs_max, live_bytes_max };
             let role = match role {
                 Role::Client => TokenRole::Client,
                 Role::Worker => TokenRole::Worker,
@@ -84,7 +100,7 @@ pub(crate) async fn run(command: TokenCommand, session: &Session, output: &Outpu
             let terms = TokenTerms { name, replaces: replace, ..terms_of(role, Some(expires)) };
             // Requested first: after the token is created, nothing may fail before it is shown.
             let cluster = client.welcome().await?.cluster_id;
-            let (token, view) = client.create_token_with(terms, TokenOptions { person }).await?;
+            let (token, view) = client.create_token_with(terms, TokenOptions { person, limits }).await?;
             let made = Made { token, view, cluster, profile: Some(profile) };
             print(&made, "its holder logs in with: quorla login TOKEN", output)
         }
@@ -137,7 +153,7 @@ fn until(token: &TokenView) -> String {
 }
 
 fn rows(tokens: &[TokenView], until: impl Fn(&TokenView) -> String) -> Document {
-    let mut table = Table::new(["NAME", "ROLE", "SINCE", "UNTIL", "NODE", "PERSON", "BY"]);
+    let mut table = Table::new(["NAME", "ROLE", "SINCE", "UNTIL", "NODE", "PERSON", "BY", "LIMITS"]);
     for token in tokens {
         table.row([
             token.name.clone(),
@@ -147,6 +163,7 @@ fn rows(tokens: &[TokenView], until: impl Fn(&TokenView) -> String) -> Document 
             token.node.clone().unwrap_or_else(|| "-".to_owned()),
             token.person.clone().unwrap_or_else(|| "-".to_owned()),
             token.by_name.as_deref().or(token.by.as_deref()).map_or_else(|| "-".to_owned(), who),
+            if token.limits.is_empty() { "-".to_owned() } else { token.limits.to_string() },
         ]);
     }
     Document { json: json(&tokens), table, ids: tokens.iter().map(|token| token.name.clone()).collect() }

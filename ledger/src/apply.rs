@@ -26,6 +26,7 @@ pub(crate) mod question;
 pub(crate) mod request;
 pub(crate) mod retry;
 pub(crate) mod run;
+pub(crate) mod scope;
 pub(crate) mod secret;
 pub(crate) mod step;
 pub(crate) mod task;
@@ -68,6 +69,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     fn dispatch(&mut self, command: Command) -> Outcome {
+        self.check_scope(&command)?;
         match command {
             Command::FoundCluster(founding) => self.found_cluster(founding),
             Command::AdmitStorage(admission) => self.admit_storage(&admission),

@@ -11,6 +11,7 @@ pub(crate) mod keys;
 pub(crate) mod nodes;
 pub(crate) mod queue;
 pub(crate) mod queues;
+pub(crate) mod quotas;
 pub(crate) mod steps;
 
 use std::{
@@ -26,6 +27,7 @@ use self::{
     nodes::Nodes,
     queue::{Queue, Rank},
     queues::{Line, Queues},
+    quotas::Quotas,
     steps::Steps,
 };
 use quorla_api::QueueLimits;
@@ -56,6 +58,7 @@ pub(crate) struct Hot {
     pub(crate) definitions: Definitions,
     pub(crate) notifications: Notifications,
     pub(crate) principals: Principals,
+    pub(crate) quotas: Quotas,
     /// Shared with whoever looks: it changes seldom, and is then another one.
     pub(crate) trust: Arc<Trust>,
     /// How many storages are to vote.
@@ -122,6 +125,7 @@ impl Hot {
             let key = self.keys.name(record.id);
             key.into_iter().for_each(|key| self.settle_key(&key));
             self.index_dependent(record);
+            self.quotas.put(record);
             if let Some(at) = record.run().and_then(|run| run.advance_at) {
                 self.definitions.put_run(record.id, at);
             }
@@ -178,6 +182,7 @@ impl Hot {
         self.queues.release(job.line);
         self.dependents.remove(id);
         self.definitions.remove_run(id);
+        self.quotas.remove(id);
         if let Some(requester) = self.steps.remove(id) {
             self.settle_steps(requester);
         }

@@ -12,7 +12,7 @@ use crate::{
     ids::{NodeKey, Principal, TokenId},
     ledger::Ledger,
     limits::PRINCIPALS_KEPT_MAX,
-    token::TokenRole,
+    token::{TokenLimits, TokenRole},
     units::Millis,
 };
 
@@ -25,6 +25,8 @@ pub struct PrincipalRecord {
     pub name: String,
     /// The role that its token had; none: it has a certificate.
     pub role: Option<TokenRole>,
+    /// The limits that its token had. They still hold for what its jobs and definitions do.
+    pub limits: TokenLimits,
     /// When this record was written.
     pub at: Millis,
 }
@@ -34,6 +36,7 @@ pub struct PrincipalRecord {
 enum Kind {
     Certificate,
     Token,
+    LimitedToken,
 }
 
 /// All these records, in memory.
@@ -67,6 +70,15 @@ impl Ledger {
 }
 
 impl Hot {
+    /// The limits of a principal's token, also after its removal. `None` if it has none.
+    pub(crate) fn limits_of(&self, principal: Principal) -> Option<&TokenLimits> {
+        let former = || {
+            let principals = Some(&self.principals).filter(|all| all.by_age.contains_key(&Kind::LimitedToken))?;
+            Some(&principals.find(principal)?.limits).filter(|limits| !limits.is_empty())
+        };
+        self.trust.tokens().limits_of(TokenId(principal.0)).or_else(former)
+    }
+
     pub(crate) fn name_of(&self, principal: Principal) -> Option<&str> {
         let token = self.trust.tokens().find(TokenId(principal.0)).map(|token| token.holder_name());
         let recorded = || self.principals.find(principal).map(|record| record.name.as_str());
@@ -107,7 +119,8 @@ impl PrincipalRecord {
     fn kind(&self) -> Kind {
         match self.role {
             None => Kind::Certificate,
-            Some(_) => Kind::Token,
+            Some(_) if self.limits.is_empty() => Kind::Token,
+            Some(_) => Kind::LimitedToken,
         }
     }
 }

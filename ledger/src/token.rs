@@ -4,11 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use quorla_api::TokenRole;
+pub use quorla_api::{TokenLimits, TokenRole};
 use serde::{Deserialize, Serialize};
 
 use crate::{
     ids::{NodeKey, Principal, TokenId},
+    reply::Refusal,
     units::Millis,
 };
 
@@ -35,6 +36,9 @@ pub struct Token {
     /// The person who holds it.
     #[serde(default)]
     pub person: Option<String>,
+    /// What limits its holder beyond its role.
+    #[serde(default)]
+    pub limits: TokenLimits,
 }
 
 /// The one node that a token is for once it was redeemed (R27).
@@ -52,6 +56,8 @@ pub struct Tokens {
     by_id: BTreeMap<TokenId, Token>,
     by_name: BTreeMap<String, TokenId>,
     ends: BTreeSet<(Millis, TokenId)>,
+    /// Those that have limits. Most clusters have none, and a submit then costs no search.
+    limited: BTreeSet<TokenId>,
 }
 
 /// Why a command about a token, or of its holder, is refused.
@@ -59,6 +65,44 @@ pub struct Tokens {
 pub enum TokenRefusal {
     /// The person is empty, too long, or has a control character.
     PersonIsInvalid,
+    /// The limits have too many queues or prefixes, or a quota of zero.
+    LimitsAreInvalid,
+    /// Only tokens with the role client can have limits.
+    RoleHasNoLimits,
+    /// The token is limited to other queues.
+    QueueIsOutside {
+        /// The queue.
+        queue: String,
+        /// Those of the token.
+        queues: Vec<String>,
+    },
+    /// The token is limited to other names.
+    NameIsOutside {
+        /// The name of the job, definition or function.
+        name: String,
+        /// The prefixes of the token.
+        prefixes: Vec<String>,
+    },
+    /// The token is limited to some names, and a change of a queue affects jobs with any name.
+    QueueIsShared,
+    /// The submitter would have more live jobs than its quota.
+    JobsExceedQuota {
+        /// How many it has.
+        live: u64,
+        /// How many the command adds.
+        added: u64,
+        /// How many it may have.
+        max: u64,
+    },
+    /// The submitter's live jobs would take more bytes than its quota.
+    BytesExceedQuota {
+        /// How many they take.
+        live: u64,
+        /// How many the command adds.
+        added: u64,
+        /// How many they may take.
+        max: u64,
+    },
 }
 
 impl Token {
@@ -72,6 +116,12 @@ impl Token {
     #[must_use]
     pub fn is_over(&self, now: Millis) -> bool {
         self.until.is_some_and(|until| until <= now)
+    }
+}
+
+impl From<TokenRefusal> for Refusal {
+    fn from(refusal: TokenRefusal) -> Self {
+        Self::Token(refusal)
     }
 }
 
@@ -99,12 +149,17 @@ impl Tokens {
         self.ends.iter().take_while(|(until, _)| *until <= now).take(max).map(|(_, id)| *id).collect()
     }
 
+    pub(crate) fn limits_of(&self, id: TokenId) -> Option<&TokenLimits> {
+        self.limited.get(&id).and_then(|id| self.by_id.get(id)).map(|token| &token.limits)
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }
 
     pub(crate) fn put(&mut self, token: Token) {
         self.forget(token.id);
+        self.limited.extend((!token.limits.is_empty()).then_some(token.id));
         self.ends.extend(token.until.map(|until| (until, token.id)));
         self.by_name.insert(token.name.clone(), token.id);
         self.by_id.insert(token.id, token);
@@ -113,6 +168,7 @@ impl Tokens {
     pub(crate) fn forget(&mut self, id: TokenId) {
         let Some(former) = self.by_id.remove(&id) else { return };
         self.by_name.remove(&former.name);
+        self.limited.remove(&id);
         if let Some(until) = former.until {
             self.ends.remove(&(until, id));
         }

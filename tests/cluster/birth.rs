@@ -74,7 +74,7 @@ async fn who_may_not_make_or_join_a_cluster_is_told_why() {
     let second = machines.add("n2", "");
     machines.start(second, &["--join", &token]).await;
     let listed = machines.run(&["token", "list"]).await.done();
-    assert!(listed.lines().any(|line| line.starts_with("rack-2") && line.ends_with("n2")), "{listed}");
+    assert!(listed.lines().any(|line| line.starts_with("rack-2") && line.contains("\tn2\t")), "{listed}");
 
     let third = machines.add("n3", "");
     let third = machines.config(third);

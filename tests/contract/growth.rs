@@ -5,21 +5,23 @@ use quorla_actors::output::Stream;
 use quorla_client::codec::GROWTH;
 use quorla_client::growth::Sample;
 use quorla_client::{
-    AttemptView, Call, CallEnd, CountedResources, ErrorCode, JobHistory, JobId, JobRequest, JobSummary, JobView,
-    OutputPage, OutputPlace, QueueRequest, QueueView, ReadLevel, Reply, Request, Restart,
+    ArrayView, AttemptView, Call, CallEnd, CountedResources, CreateToken, DrainView, ErrorCode, JobHistory, JobId,
+    JobRequest, JobSummary, JobView, OutputPage, OutputPlace, PauseView, QueueRequest, QueueView, ReadLevel, Reply,
+    Request, Restart, RevokedKey, TokenLimits, TokenRole, TokenView, Welcome,
 };
 use quorla_ledger::array::{ArrayProgress, ArrayRecord};
 use quorla_ledger::command::{self, Command};
 use quorla_ledger::extract::Extract;
-use quorla_ledger::ids::{Fence, NodeId, Principal};
+use quorla_ledger::ids::{Fence, NodeId, Principal, TokenId};
 use quorla_ledger::outcome::{AttemptEnd, Exit, StopCause, Usage};
-use quorla_ledger::record::{AttemptRecord, JobRecord, MetaRecord, Stored};
+use quorla_ledger::record::{AttemptRecord, Drain, JobRecord, MetaRecord, Stored};
 use quorla_ledger::reply::{Refusal, Rejection};
 use quorla_ledger::spec::check::SpecFault;
 use quorla_ledger::spec::{Demand, Lack, Resources};
 use quorla_ledger::step::Requester;
+use quorla_ledger::token::Token;
 use quorla_ledger::trust::Trust;
-use quorla_ledger::units::Bytes;
+use quorla_ledger::units::{Bytes, Millis};
 use quorla_node::answer::convert;
 
 fn gpu() -> CountedResources {
@@ -44,8 +46,8 @@ fn each_row_of_the_table_is_about_a_type_that_an_older_version_can_read() {
     let (job, steps, command) = (job(), steps(), command());
     let mut samples: Vec<&dyn Sample> =
         vec![&job, &terms, &lack, &resources, &queue, &extract, &node, &work, &request, &reply, &command];
-    let keys = keys();
-    samples.extend(steps.iter().chain(&keys).map(|sample| &**sample));
+    let (keys, people) = (keys(), people());
+    samples.extend(steps.iter().chain(&keys).chain(&people).map(|sample| &**sample));
     let wrong = GROWTH.check(&samples);
     assert_eq!(wrong, [""; 0]);
 }
@@ -110,6 +112,42 @@ fn keys() -> Vec<Box<dyn Sample>> {
         Box::new(kept::<JobRecord>("JobFailedByStep ")),
         Box::new(kept::<ArrayProgress>("ProgressBlocked ")),
         Box::new(kept::<ArrayRecord>("ArrayOfRun ")),
+    ]
+}
+
+/// What came with roles, names and limits of tokens.
+fn people() -> Vec<Box<dyn Sample>> {
+    fn read<T: Sample + serde::de::DeserializeOwned + 'static>(json: &str) -> Box<dyn Sample> {
+        Box::new(serde_json::from_str::<T>(json).unwrap())
+    }
+    let array = r#"{"id": "04hmasw9nf6yy093-01hf7yat00", "name": "a", "command": [], "state": "queued", "queue": "q",
+        "priority": 50, "labels": {}, "first": 0, "last": 0, "has_items": false, "submitted_ms": 1, "now_ms": 1,
+        "tasks": {"queued": 1, "running": 0, "stopping": 0, "backing_off": 0, "succeeded": 0, "failed": 0,
+        "cancelled": 0, "deadline_exceeded": 0}, "submitted_by": "ann"}"#;
+    let welcome = r#"{"version": 2, "cluster_id": "c", "node": "n", "principal": "p", "server_time_ms": 1,
+        "is_leader": true, "addresses": [], "name": "ann", "role": "viewer", "cluster_name": "c"}"#;
+    let (by, person) = (Some(Principal([1; 32])), Some("ann".to_owned()));
+    vec![
+        read::<ArrayView>(array),
+        read::<Welcome>(welcome),
+        read::<CreateToken>(r#"{"id": "ab", "role": "client", "replaces": false, "limits": {"queues": ["q"]}}"#),
+        read::<TokenView>(r#"{"name": "t", "role": "client", "since_ms": 1, "person": "ann"}"#),
+        read::<PauseView>(r#"{"by": "ab", "since_ms": 1, "by_name": "ann"}"#),
+        read::<RevokedKey>(r#"{"key": "ab", "since_ms": 1, "by_name": "ann"}"#),
+        read::<DrainView>(r#"{"since_ms": 1, "leaves": false, "by": "ann"}"#),
+        Box::new(TokenRole::Viewer),
+        Box::new(Drain { since: Millis(1), until: None, reason: None, leaves: false, shrinks: false, by }),
+        Box::new(Token {
+            id: TokenId([1; 32]),
+            name: "t".to_owned(),
+            role: TokenRole::Client,
+            by,
+            at: Millis(1),
+            until: None,
+            joined: None,
+            person,
+            limits: TokenLimits::default(),
+        }),
     ]
 }
 

@@ -286,6 +286,19 @@ fn events_beyond_their_bytes_are_expired_from_the_horizon_on() {
 }
 
 #[test]
+fn rows_of_the_audit_log_expire_by_age_and_by_bytes() {
+    let by_age = Retention { audit_age_max: Millis(100), ..Retention::default() };
+    let by_bytes = Retention { audit_bytes_max: Bytes(1), ..Retention::default() };
+    for (retention, passed, expires) in [(by_age, 100, false), (by_age, 101, true), (by_bytes, 0, true)] {
+        let mut world = World::new(retention);
+        world.apply(&quorla_ledger::audit::AuditCommand::Start { by: Principal([0; 32]) }.into());
+        world.now = world.now.after(Millis(passed));
+        let expiry = world.retain();
+        assert_eq!(world.carry_out(expiry), Vec::from_iter(expires.then_some(Reply::Expired { records: 1 })));
+    }
+}
+
+#[test]
 fn what_runs_past_a_drains_deadline_is_stopped_once() {
     let mut world = World::new(Retention::default());
     world.register();

@@ -185,6 +185,8 @@ pub enum SkipReason {
     BodyIsTooLarge,
     /// The schedule was paused or changed before the run was started.
     Changed,
+    /// The token that applied the definition had used up its quota.
+    QuotaIsUsed,
 }
 
 /// The next due times of a schedule.

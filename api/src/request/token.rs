@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::payload::Payload;
 use crate::role::TokenRole;
+use crate::token_limits::TokenLimits;
 
 /// Make a token. Its secret stays with whoever drew it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +23,9 @@ pub struct CreateToken {
     /// have the same. At most `limits::PERSON_BYTES_MAX`, without control characters.
     #[serde(default)]
     pub person: Option<String>,
+    /// What limits its holder beyond its role.
+    #[serde(default)]
+    pub limits: TokenLimits,
 }
 
 /// Let a token be of no use from now on, and close its connections.

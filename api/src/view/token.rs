@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::role::TokenRole;
+use crate::token_limits::TokenLimits;
 
 /// A token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +26,9 @@ pub struct TokenView {
     /// The name of that key or token, if the cluster knows it.
     #[serde(default)]
     pub by_name: Option<String>,
+    /// What limits its holder beyond its role.
+    #[serde(default)]
+    pub limits: TokenLimits,
 }
 
 /// A token that was made, with what its text needs beside the secret.

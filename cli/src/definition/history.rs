@@ -118,6 +118,7 @@ const fn why(reason: SkipReason) -> &'static str {
         SkipReason::Changed => "the schedule was paused or changed",
         SkipReason::RunIsWaiting => "an earlier run had not started yet",
         SkipReason::ClusterIsFull => "the cluster had reached a limit on jobs or queues",
+        SkipReason::QuotaIsUsed => "the token that applied it had used up its quota",
         SkipReason::Paused => "the definition was paused",
         SkipReason::BodyIsTooLarge => "the body of the webhook was too large",
     }

@@ -277,3 +277,13 @@ def test_a_secret_reaches_its_job_and_no_answer(cluster: Cluster, client: quorla
     assert refused.value.code == "denied"
     client.remove_secret("pin")
     assert user.secrets() == []
+
+
+def test_a_viewer_reads_the_audit_log_and_changes_nothing(cluster: Cluster) -> None:
+    token = cluster.quorla("token", "create", "--name", "watcher", "--role", "viewer").strip()
+    viewer = quorla.Client(cluster.url, token)
+    rows = list(viewer.audit(action="token", target="watcher"))
+    assert [row["action"] for row in rows] == ["token.create"]
+    with pytest.raises(quorla.Refused) as refused:
+        viewer.submit(["true"])
+    assert refused.value.code == "denied"

@@ -1,7 +1,8 @@
 //! Calls about tokens, and the one that a node makes before it has a certificate.
 
 use quorla_api::{
-    Certificate, CreateToken, CreatedToken, Join, Payload, Reply, Request, RevokeToken, TokenRole, TokenView, Trusted,
+    Certificate, CreateToken, CreatedToken, Join, Payload, Reply, Request, RevokeToken, TokenLimits, TokenRole,
+    TokenView, Trusted,
 };
 
 use super::{Client, call_for};
@@ -26,6 +27,8 @@ pub struct TokenTerms {
 pub struct TokenOptions {
     /// The person who holds it, such as an e-mail address. It is shown instead of the token's name.
     pub person: Option<String>,
+    /// Limits of a token with the role client.
+    pub limits: TokenLimits,
 }
 
 impl Client {
@@ -47,9 +50,10 @@ impl Client {
         options: TokenOptions,
     ) -> Result<(Token, TokenView), Error> {
         let secret = Secret::draw();
-        let TokenOptions { person } = options;
+        let TokenOptions { person, limits } = options;
         let TokenTerms { name, role, life_ms, replaces } = terms;
-        let create = Request::CreateToken(CreateToken { id: hex(&secret.id()), name, role, life_ms, replaces, person });
+        let create =
+            Request::CreateToken(CreateToken { id: hex(&secret.id()), name, role, life_ms, replaces, person, limits });
         let created: Result<Box<CreatedToken>, Error> = call_for!(self, create.clone(), None, Reply::TokenCreated);
         let CreatedToken { token, authority, addresses } = *created?;
         let authority = from_hex(&authority).ok_or_else(|| super::foreign(&create))?;

@@ -12,6 +12,7 @@ use crate::{
     codec,
     command::{Request, SubmitArray, Tasks},
     event::Event,
+    hot::quotas::Usage,
     ids::JobId,
     ledger::Records,
     limits::{ARRAYS_MAX, LIVE_TASKS_MAX, Limit},
@@ -142,7 +143,9 @@ impl<R: Records> Transaction<'_, R> {
         let NewArray { request, spec, .. } = &new;
         let (id, now) = (request.id, self.now());
         let bytes = codec::encode(&Stored::V1(spec));
-        self.check_room(id, spec, len(&bytes), false)?;
+        self.check_room(id, spec, len(&bytes), spec.is_step_of_run())?;
+        let added = Usage { jobs: new.tasks.into(), bytes: len(&bytes).0 };
+        self.check_quota(request.principal, added, spec.is_step_of_run())?;
         let tasks = self.hot().arrays.tasks() + u64::from(new.tasks);
         if self.hot().arrays.len() >= ARRAYS_MAX || tasks > LIVE_TASKS_MAX {
             return Err(Refusal::ArraysAreExhausted);

@@ -16,6 +16,7 @@ use crate::{
     principal::PrincipalRecord,
     reply::{Refusal, Reply},
     tables::{self, AUDIT_HEAD},
+    token::TokenLimits,
 };
 
 /// What a command is about to do, in the words of its row.
@@ -41,7 +42,8 @@ impl<R: Records> Transaction<'_, R> {
                 check_person(&name)?;
                 // The record of a token, and with it the rights of its jobs, is never replaced.
                 if self.hot().name_of(principal).is_none() {
-                    self.save_principal(PrincipalRecord { principal, name, role: None, at: self.now() });
+                    let limits = TokenLimits::default();
+                    self.save_principal(PrincipalRecord { principal, name, role: None, limits, at: self.now() });
                 }
                 Ok(Reply::Recorded)
             }

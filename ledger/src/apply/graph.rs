@@ -9,6 +9,7 @@ use crate::{
     },
     codec,
     command::{GraphSpec, SubmitGraph},
+    hot::quotas::Usage,
     ids::JobId,
     ledger::Records,
     limits::{AFTER_MAX, DEPENDENCIES_MAX, GRAPH_EDGES_MAX, GRAPH_JOBS_MAX},
@@ -32,6 +33,8 @@ impl<R: Records> Transaction<'_, R> {
         let widest_ids = [JobId(u128::MAX); GRAPH_JOBS_MAX];
         let bytes = jobs.iter().map(|job| len(&codec::encode(&Stored::V1(job.with_ids(&widest_ids)))).0).sum();
         self.check_room_for_all(&jobs.iter().map(|job| &job.spec).collect::<Vec<_>>(), bytes)?;
+        let added = Usage { jobs: u64::try_from(jobs.len()).expect("a length fits 64 bits"), bytes };
+        self.check_quota(request.principal, added, false)?;
 
         let mut ids = Vec::new();
         for job in &jobs {

@@ -10,6 +10,7 @@ use crate::{
     command::{Request, Submit},
     defect::Defect,
     event::Event,
+    hot::quotas::Usage,
     ids::{JobId, NodeId, Principal},
     key::JobKey,
     ledger::Records,
@@ -125,12 +126,17 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn accept(&mut self, new: NewJob<'_>, placement: Placement) -> Outcome {
         let NewJob { request, submitter, digest, spec, bytes, seed, retry_of, extras } = new;
         let job = request.id;
-        self.check_room(job, spec, len(&bytes), extras.as_ref().is_some_and(|extras| extras.step_of.is_some()))?;
+        let is_step = spec.is_step_of_run() || extras.as_ref().is_some_and(|extras| extras.step_of.is_some());
+        self.check_room(job, spec, len(&bytes), is_step)?;
+        let is_counted = self.check_quota(submitter, Usage { jobs: 1, bytes: len(&bytes).0 }, is_step)?;
         let mut record = JobRecord::fresh(request, spec, seed, self.now());
         if self.hot().defect.is(Defect::AbilityForgotten) {
             record.demand.constraints.retain(|constraint| !constraint.label.starts_with(RESERVED_LABEL_PREFIX));
         }
         (record.principal, record.retry_of, record.extras) = (submitter, retry_of, extras);
+        if is_counted {
+            record.extras.get_or_insert_default().is_counted = true;
+        }
         if spec.restart != Restart::OnFailure {
             record.extras.get_or_insert_default().restart = spec.restart;
         }
@@ -164,7 +170,6 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn check_room(&self, job: JobId, spec: &JobSpec, bytes: Bytes, is_step: bool) -> Result<(), Refusal> {
         assert!(!self.hot().jobs.contains_key(&job), "R10: an id is remembered, or beyond the horizon");
         self.check_delay(spec)?;
-        let is_step = is_step || spec.origin.as_ref().is_some_and(|origin| origin.run.is_some());
         let (jobs_max, bytes_max) = match is_step {
             true => (LIVE_JOBS_MAX + LIVE_JOBS_MAX / 10, LIVE_BYTES_MAX + LIVE_BYTES_MAX / 10),
             false => (LIVE_JOBS_MAX, LIVE_BYTES_MAX),
@@ -243,6 +248,12 @@ pub(crate) const fn check_kind(fits: bool) -> Result<(), Refusal> {
 pub(crate) fn check_reason(reason: Option<&str>) -> Result<(), Refusal> {
     let bytes = u64::try_from(reason.map_or(0, str::len)).expect("a length fits 64 bits");
     within(Limit::ReasonBytes, bytes).map_err(Refusal::SpecIsInvalid)
+}
+
+impl JobSpec {
+    pub(super) fn is_step_of_run(&self) -> bool {
+        self.origin.as_ref().is_some_and(|origin| origin.run.is_some())
+    }
 }
 
 impl JobRecord {

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use quorla_api::limits::PERSON_BYTES_MAX;
+use quorla_api::limits::{PERSON_BYTES_MAX, TOKEN_SCOPES_MAX};
 
 use crate::{
     apply::{Outcome, transaction::Transaction},
@@ -17,7 +17,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::check::{self, within},
     tables,
-    token::{ADMIN, JoinedNode, Token, TokenRefusal, TokenRole},
+    token::{ADMIN, JoinedNode, Token, TokenLimits, TokenRefusal, TokenRole},
     version::RECORDS_PEOPLE,
 };
 
@@ -28,7 +28,7 @@ impl<R: Records> Transaction<'_, R> {
         if tokens.find(create.id).is_some() {
             return Ok(Reply::TokenCreated);
         }
-        let CreateToken { id, name, role, by, life, replaces, person } = create;
+        let CreateToken { id, name, role, by, life, replaces, person, limits } = create;
         let former = tokens.named(&name).map(|token| token.id);
         if former.is_some() && !replaces {
             return Err(Refusal::TokenNameIsTaken);
@@ -40,14 +40,24 @@ impl<R: Records> Transaction<'_, R> {
             self.remove_token(former);
         }
         let (at, until) = (self.now(), life.map(|life| self.now().after(life)));
-        self.save_token(Token { id, name, role, by, at, until, joined: None, person });
+        self.save_token(Token { id, name, role, by, at, until, joined: None, person, limits });
         Ok(Reply::TokenCreated)
     }
 
     /// The token of whoever founds the cluster.
     pub(crate) fn create_admin_token(&mut self, id: TokenId) {
         let (name, role, at) = (ADMIN.to_owned(), TokenRole::Admin, self.now());
-        self.save_token(Token { id, name, role, by: None, at, until: None, joined: None, person: None });
+        self.save_token(Token {
+            id,
+            name,
+            role,
+            by: None,
+            at,
+            until: None,
+            joined: None,
+            person: None,
+            limits: TokenLimits::default(),
+        });
     }
 
     /// R27: the first key that a token is redeemed with is the only one.
@@ -125,9 +135,10 @@ impl<R: Records> Transaction<'_, R> {
     fn remove_token(&mut self, id: TokenId) {
         let token = self.hot().trust.tokens().find(id).expect("the caller looked");
         let (principal, name, role) = (Principal(id.0), token.holder_name().to_owned(), token.role);
+        let limits = token.limits.clone();
         // Nodes and viewers leave nothing behind that names them.
         if !matches!(role, TokenRole::Node | TokenRole::Viewer) && self.knows(RECORDS_PEOPLE) {
-            self.save_principal(PrincipalRecord { principal, name, role: Some(role), at: self.now() });
+            self.save_principal(PrincipalRecord { principal, name, role: Some(role), limits, at: self.now() });
         }
         self.delete(tables::token(id));
         Arc::make_mut(&mut self.hot_mut().trust).tokens_mut().forget(id);
@@ -137,12 +148,25 @@ impl<R: Records> Transaction<'_, R> {
 /// Everything about a new token that needs no state.
 pub(crate) fn check(create: &CreateToken) -> Result<(), Refusal> {
     create.person.as_deref().map_or(Ok(()), check_person)?;
+    check_limits(create.role, &create.limits)?;
     // Only a token with a person can have such a name: older versions refuse it, and can't read that command (R8).
     let is_address = create.person.as_ref() == Some(&create.name) && create.name.contains('@');
     if !is_address {
         check::name(&create.name).map_err(Refusal::SpecIsInvalid)?;
     }
     create.life.map_or(Ok(()), |life| within(Limit::SpanMs, life.0)).map_err(Refusal::SpecIsInvalid)
+}
+
+fn check_limits(role: TokenRole, limits: &TokenLimits) -> Result<(), Refusal> {
+    let TokenLimits { queues, name_prefixes, live_jobs_max, live_bytes_max } = limits;
+    // The other roles reach jobs in ways that no limit covers: a worker gets the calls of all queues.
+    if role != TokenRole::Client && !limits.is_empty() {
+        return Err(TokenRefusal::RoleHasNoLimits.into());
+    }
+    if queues.len().max(name_prefixes.len()) > TOKEN_SCOPES_MAX || [live_jobs_max, live_bytes_max].contains(&&Some(0)) {
+        return Err(TokenRefusal::LimitsAreInvalid.into());
+    }
+    queues.iter().chain(name_prefixes).try_for_each(|name| check::name(name)).map_err(Refusal::SpecIsInvalid)
 }
 
 pub(super) fn check_person(person: &str) -> Result<(), Refusal> {

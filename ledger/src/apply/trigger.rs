@@ -131,8 +131,12 @@ impl<R: Records> Transaction<'_, R> {
 
         let mut published = EventPublished { runs: Vec::new(), paused: Vec::new() };
         for (reader, run) in active.into_iter().zip(runs) {
-            let job_id = self.start(run, *seed).expect("there is room for all");
-            published.runs.push(EventRun { definition: reader.name, job_id });
+            match self.start(run, *seed) {
+                Ok(job_id) => published.runs.push(EventRun { definition: reader.name, job_id }),
+                // The quota of one reader's owner must not keep the event from the others.
+                Err(Refusal::Token(_)) => self.note_dropped(reader, SkipReason::QuotaIsUsed),
+                Err(refusal) => unreachable!("there is room for all: {refusal:?}"),
+            }
         }
         for reader in paused {
             published.paused.push(reader.name.clone());
@@ -200,8 +204,8 @@ impl<R: Records> Transaction<'_, R> {
                 let run = self.new_run(&reader, Cause::Event(event.as_str().to_owned()), Some(input.clone().into()));
                 if reader.paused.is_some() {
                     self.note_dropped(reader, SkipReason::Paused);
-                } else if self.start(run, number).is_err() {
-                    self.note_dropped(reader, SkipReason::ClusterIsFull);
+                } else if let Err(refusal) = self.start(run, number) {
+                    self.note_dropped(reader, why_skipped(&refusal));
                 }
             }
             if page.events.is_empty() {
@@ -235,7 +239,7 @@ impl<R: Records> Transaction<'_, R> {
             return Err(SkipReason::RunIsWaiting);
         }
         let run = self.new_run(record, Cause::Schedule { due_ms: due.0 }, None);
-        self.start(run, seed).map_err(|_| SkipReason::ClusterIsFull)
+        self.start(run, seed).map_err(|refusal| why_skipped(&refusal))
     }
 
     fn new_run(&self, record: &DefinitionRecord, cause: Cause, input: Option<Vec<u8>>) -> NewRun {
@@ -265,5 +269,12 @@ impl<R: Records> Transaction<'_, R> {
     fn origin_above(&self, job: JobId) -> Option<Box<Origin>> {
         let top = successors(Some(job), |job| Some(self.live_job(*job)?.step_of()?.job)).last()?;
         self.read::<JobSpec>(&tables::spec(top.of_task().map_or(top, |(array, _)| array)))?.origin
+    }
+}
+
+const fn why_skipped(refusal: &Refusal) -> SkipReason {
+    match refusal {
+        Refusal::Token(_) => SkipReason::QuotaIsUsed,
+        _ => SkipReason::ClusterIsFull,
     }
 }

@@ -6,6 +6,7 @@ use crate::{
     array::UploadRecord,
     codec,
     command::{PutItems, Request},
+    hot::quotas::Usage,
     ids::JobId,
     ledger::Records,
     limits::{
@@ -45,6 +46,7 @@ impl<R: Records> Transaction<'_, R> {
         if self.live_bytes().0 + bytes > LIVE_BYTES_MAX {
             return Err(Refusal::LedgerIsFull);
         }
+        self.check_quota(put.principal, Usage { jobs: 0, bytes }, false)?;
         Ok(self.add_items(upload, put, digest))
     }
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::Request;
 use crate::{
     ids::{KeyId, NodeKey, Principal, TokenId},
-    token::TokenRole,
+    token::{TokenLimits, TokenRole},
     trust::NewRoot,
     units::Millis,
 };
@@ -52,6 +52,9 @@ pub struct CreateToken {
     /// The person who holds it.
     #[serde(default)]
     pub person: Option<String>,
+    /// What limits its holder beyond its role.
+    #[serde(default)]
+    pub limits: TokenLimits,
 }
 
 /// See [`super::Command::RedeemToken`]. Idempotent by what it is: the same key again gets the same answer.

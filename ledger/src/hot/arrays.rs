@@ -61,6 +61,10 @@ impl Arrays {
         self.live.get(&array)
     }
 
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &HotArray> {
+        self.live.values()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.live.len()
     }

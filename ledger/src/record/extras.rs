@@ -39,4 +39,7 @@ pub struct JobExtras {
     pub run: Option<Box<RunProgress>>,
     /// The URL to which its end is posted.
     pub notify: Option<String>,
+    /// Whether it counts towards a quota of its submitter's token.
+    #[serde(default)]
+    pub is_counted: bool,
 }

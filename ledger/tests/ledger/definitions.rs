@@ -28,7 +28,7 @@ pub(crate) fn template(name: &str, on: Option<Trigger>) -> Template {
     Template { definition, spec: JobSpec { name: name.into(), ..plain() }, plan: Vec::new() }
 }
 
-fn reader(name: &str, event: &str) -> Template {
+pub(crate) fn reader(name: &str, event: &str) -> Template {
     template(name, Some(Trigger::Event(event.into())))
 }
 
@@ -45,7 +45,7 @@ fn tick(second: u64) -> Command {
 }
 
 impl World {
-    fn application(&mut self, template: Template) -> Command {
+    pub(crate) fn application(&mut self, template: Template) -> Command {
         let schedule = template.definition.on.as_ref().and_then(Trigger::schedule).cloned();
         let first_due = schedule.map(|schedule| FirstDue { schedule, at: Some(Millis(self.now + 1_000)) });
         DefinitionCommand::Apply { request: self.request(), template: Box::new(template), first_due }.into()
@@ -66,7 +66,7 @@ impl World {
         self.run(DefinitionCommand::Change { request, name: name.into(), change, first_due }.into())
     }
 
-    fn publication(&mut self, from: Option<JobId>) -> Command {
+    pub(crate) fn publication(&mut self, from: Option<JobId>) -> Command {
         let publish = Publish { request: self.request(), event: "orders".into(), input: b"17".into(), from, seed: 0 };
         DefinitionCommand::Publish(publish).into()
     }

@@ -2,6 +2,7 @@
 //! differs here is answered with a new version beside the old one, never with new bytes for the old one.
 
 mod arrays;
+mod audit;
 mod commands;
 mod definitions;
 mod keys;

@@ -24,7 +24,16 @@ const LIFE: Millis = Millis(60_000);
 
 fn create(n: u8, role: TokenRole) -> CreateToken {
     let name = format!("token-{n}");
-    CreateToken { id: TokenId([n; 32]), name, role, by: Some(ALICE), life: Some(LIFE), replaces: false, person: None }
+    CreateToken {
+        id: TokenId([n; 32]),
+        name,
+        role,
+        by: Some(ALICE),
+        life: Some(LIFE),
+        replaces: false,
+        person: None,
+        limits: Default::default(),
+    }
 }
 
 fn created(role: TokenRole) -> World {

@@ -73,8 +73,10 @@ impl Dispatch {
             }
             Reply::Refused(refusal) => {
                 let error = refuse::refused(ATTEMPT, &refusal);
-                if error.code == ErrorCode::Overloaded {
-                    self.note_refused(name, SkipReason::ClusterIsFull).await;
+                match error.code {
+                    ErrorCode::Overloaded => self.note_refused(name, SkipReason::ClusterIsFull).await,
+                    ErrorCode::QuotaExceeded => self.note_refused(name, SkipReason::QuotaIsUsed).await,
+                    _ => {}
                 }
                 Err(error)
             }

@@ -320,6 +320,7 @@ const fn hint(refusal: &Refusal) -> Option<&'static str> {
         }
         Refusal::StateIsUnknown => Some("`quorla agent info` shows the versions that are kept."),
         Refusal::StateIsInUse { .. } => Some("Wait for its end, or cancel it."),
+        Refusal::Token(refusal) => super::trust::token::hint(refusal),
         Refusal::StepDiffers { .. } => Some(
             "Give steps that do different things different names. If you have changed the program, cancel the job and retry it.",
         ),

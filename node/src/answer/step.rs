@@ -59,7 +59,7 @@ impl Dispatch {
                 (applied_index, StepReply::Run(Box::new(run)))
             }
             StepRequest::Await(awaited) => {
-                let (applied_index, awaited) = self.await_steps(attempt, awaited).await?;
+                let (applied_index, awaited) = self.await_steps(attempt, caller.principal, awaited).await?;
                 (applied_index, StepReply::Await(awaited))
             }
             StepRequest::List(query) => {
@@ -189,8 +189,12 @@ impl Dispatch {
         Ok(placed.or(spec.demand.node))
     }
 
-    async fn await_steps(&self, attempt: &str, awaited: AwaitSteps) -> Told<StepsAwaited> {
+    async fn await_steps(&self, attempt: &str, principal: Principal, awaited: AwaitSteps) -> Told<StepsAwaited> {
         let AwaitSteps { requester, fence, steps } = awaited;
+        if !self.consensus.inspect(|ledger| ledger.may_suspend(principal, requester)) {
+            let message = format!("{attempt}: the token is limited, and another one has submitted the job");
+            return Err(ErrorBody::new(ErrorCode::Denied, message));
+        }
         let requester = Requester { job: requester, fence: Fence(fence) };
         let (led, command) = (self.term_led(), Command::AwaitSteps(command::AwaitSteps { requester, steps }));
         let waits = match self.propose(attempt, &command).await? {

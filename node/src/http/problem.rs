@@ -135,7 +135,9 @@ const fn status_of(code: ErrorCode) -> StatusCode {
         | ErrorCode::AttemptIsOver
         | ErrorCode::StepDiffers => StatusCode::CONFLICT,
         ErrorCode::EventsCompacted | ErrorCode::WorkerIsGone => StatusCode::GONE,
-        ErrorCode::LimitExceeded | ErrorCode::FrameTooLarge => StatusCode::UNPROCESSABLE_ENTITY,
+        ErrorCode::LimitExceeded | ErrorCode::QuotaExceeded | ErrorCode::FrameTooLarge => {
+            StatusCode::UNPROCESSABLE_ENTITY
+        }
         ErrorCode::Overloaded => StatusCode::TOO_MANY_REQUESTS,
         ErrorCode::Internal => StatusCode::INTERNAL_SERVER_ERROR,
         ErrorCode::DiskIsLow

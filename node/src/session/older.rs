@@ -1,6 +1,6 @@
 //! Adapts answers to clients of the first release. The codec leaves out young fields, but it can't leave out a young variant.
 
-use quorla_client::{Reply, Response, TokenRole, TokenView};
+use quorla_client::{ErrorBody, ErrorCode, Reply, Response, TokenRole, TokenView};
 
 /// Replaces what a client of this version can't read with the nearest thing that it knows.
 pub(super) fn adapted(version: u16, mut response: Response) -> Response {
@@ -10,6 +10,8 @@ pub(super) fn adapted(version: u16, mut response: Response) -> Response {
     match &mut response.outcome {
         Ok(Reply::Tokens(tokens)) => tokens.iter_mut().for_each(adapt_token),
         Ok(Reply::TokenRevoked(token)) => adapt_token(token),
+        Ok(Reply::SubmittedMany(each)) => each.iter_mut().filter_map(|one| one.as_mut().err()).for_each(adapt_error),
+        Err(error) => adapt_error(error),
         _ => {}
     }
     response
@@ -18,5 +20,11 @@ pub(super) fn adapted(version: u16, mut response: Response) -> Response {
 const fn adapt_token(token: &mut TokenView) {
     if matches!(token.role, TokenRole::Viewer | TokenRole::Operator) {
         token.role = TokenRole::Client;
+    }
+}
+
+fn adapt_error(error: &mut ErrorBody) {
+    if error.code == ErrorCode::QuotaExceeded {
+        error.code = ErrorCode::Overloaded;
     }
 }

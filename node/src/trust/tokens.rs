@@ -170,7 +170,16 @@ mod tests {
     fn a_client_stays_while_what_it_has_shown_is_good() {
         let secret: Secret = decode(&[7; 32]).unwrap();
         let (id, role) = (secret.token(), TokenRole::Admin);
-        let create = CreateToken { id, name: "ci".into(), role, by: None, life: None, replaces: false, person: None };
+        let create = CreateToken {
+            id,
+            name: "ci".into(),
+            role,
+            by: None,
+            life: None,
+            replaces: false,
+            person: None,
+            limits: Default::default(),
+        };
         let root = NewRoot { id: RootId([1; 32]), certificate: vec![], cross: None, wrapped_key: vec![] };
         let [with, without] =
             [vec![Command::CreateToken(create)], vec![]].map(|commands| ledger_of(root.clone(), commands));

@@ -12,8 +12,7 @@ use crate::{
     ids::{JobId, NodeId, Principal, TokenId},
     ledger::Records,
     secret::SecretCommand,
-    spec::JobSpec,
-    tables,
+    token::TokenLimits,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -61,8 +60,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// The row outlives the job, so it has the job's name and queue.
     fn about_job(&self, request: &Request, action: &'static str, job: JobId) -> Decision {
-        let spec: Option<JobSpec> = self.read(&tables::spec(job.of_task().map_or(job, |(array, _)| array)));
-        let named = spec.map(|spec| format!("{} in queue {}", spec.name, spec.queue));
+        let named = self.kept_spec(job).map(|spec| format!("{} in queue {}", spec.name, spec.queue));
         asked(request, action, job).with(named.unwrap_or_default())
     }
 
@@ -107,10 +105,15 @@ impl<R: Records> Transaction<'_, R> {
 
     fn about_new_token(&self, create: &CreateToken) -> Decision {
         let replaces = self.hot().trust.tokens().named(&create.name).is_some();
+        let TokenLimits { queues, name_prefixes, live_jobs_max, live_bytes_max } = &create.limits;
         new(create.by, "token.create", &create.name)
             .with(format!("role {}", create.role))
             .maybe("for", create.person.as_ref())
             .maybe("valid for", create.life.map(|life| format!("{} ms", life.0)))
+            .maybe("queues", Some(queues.join(", ")).filter(|queues| !queues.is_empty()))
+            .maybe("name prefixes", Some(name_prefixes.join(", ")).filter(|prefixes| !prefixes.is_empty()))
+            .maybe("live jobs max", *live_jobs_max)
+            .maybe("live bytes max", *live_bytes_max)
             .with(if replaces { "replaces the token of this name" } else { "" })
     }
 

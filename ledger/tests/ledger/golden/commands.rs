@@ -304,6 +304,7 @@ fn about_trust() -> Vec<Command> {
         }),
         Command::CreateToken(CreateToken {
             person: None,
+            limits: Default::default(),
             id: TokenId([7; 32]),
             name: "ci".into(),
             role: TokenRole::Client,

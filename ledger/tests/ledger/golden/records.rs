@@ -58,6 +58,7 @@ fn revocation() -> Revocation {
 fn token(role: TokenRole) -> Token {
     Token {
         person: None,
+        limits: Default::default(),
         id: TokenId([7; 32]),
         name: "ci".into(),
         role,

@@ -46,6 +46,7 @@ pub(super) fn check(golden: &mut Golden) {
 pub(super) fn job_extras() -> JobExtras {
     let step_of = StepOf { job: JobId(6), list: JobId(5), number: 300, depth: 2 };
     JobExtras {
+        is_counted: false,
         step_of: Some(step_of),
         list: Some(job()),
         failed_attempts: 3,

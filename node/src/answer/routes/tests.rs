@@ -156,6 +156,7 @@ impl Site {
                 life,
                 replaces: false,
                 person: None,
+                limits: Default::default(),
             })
         };
         let root = NewRoot { id: RootId([1; 32]), certificate: vec![], cross: None, wrapped_key: vec![] };

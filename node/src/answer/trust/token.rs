@@ -2,7 +2,7 @@
 
 use quorla_client::{
     CreateToken, CreatedToken, ErrorBody, ErrorCode, Join, ReadLevel, Reply, RevokeToken, TokenView,
-    limits::PERSON_BYTES_MAX,
+    limits::{PERSON_BYTES_MAX, TOKEN_SCOPES_MAX},
 };
 use quorla_ledger::{
     Command,
@@ -32,7 +32,7 @@ const OWN_TOKEN: &str = "Make another one that lasts long enough (quorla token c
 impl Dispatch {
     pub(crate) async fn create_token(&self, caller: &Caller, asked: CreateToken) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "make a token";
-        let CreateToken { id: digest, name, role, life_ms, replaces, person } = asked;
+        let CreateToken { id: digest, name, role, life_ms, replaces, person, limits } = asked;
         let person = person.or_else(|| name.clone().filter(|name| name.contains('@')));
         let id = KeyId::parse(&digest).map(|key| TokenId(key.0)).ok_or_else(|| {
             ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {digest:?} is no SHA-256 of a secret"))
@@ -51,7 +51,7 @@ impl Dispatch {
         }
         let life = life_ms.map(Millis);
         let led = self.term_led();
-        let create = Create { id, name, role, by: Some(caller.principal), life, replaces, person };
+        let create = Create { id, name, role, by: Some(caller.principal), life, replaces, person, limits };
         let reply::Reply::TokenCreated = self.change(attempt, &Command::CreateToken(create)).await? else {
             return Err(refuse::unexpected(attempt));
         };
@@ -130,11 +130,43 @@ impl Dispatch {
 
 /// The code and the reason of a refusal about a token.
 pub(crate) fn explain(refusal: &TokenRefusal) -> (ErrorCode, String) {
+    let invalid = |why: String| (ErrorCode::InvalidRequest, why);
+    let denied = |why: String| (ErrorCode::Denied, format!("the token is limited to {why}"));
+    let exceeded = |why: String| (ErrorCode::QuotaExceeded, format!("the submitter's token allows {why}"));
     match refusal {
-        TokenRefusal::PersonIsInvalid => (
-            ErrorCode::InvalidRequest,
-            format!("the person is empty, has more than {PERSON_BYTES_MAX} bytes, or has a control character"),
-        ),
+        TokenRefusal::PersonIsInvalid => {
+            invalid(format!("the person is empty, has more than {PERSON_BYTES_MAX} bytes, or has a control character"))
+        }
+        TokenRefusal::LimitsAreInvalid => invalid(format!(
+            "a token can have {TOKEN_SCOPES_MAX} queues and as many prefixes, and a quota is at least 1"
+        )),
+        TokenRefusal::RoleHasNoLimits => invalid("only a token with the role client can have limits".to_owned()),
+        TokenRefusal::QueueIsOutside { queue, queues } => {
+            denied(format!("the queues {}, and this needs the queue {queue}", queues.join(", ")))
+        }
+        TokenRefusal::NameIsOutside { name, prefixes } => {
+            denied(format!("names that begin with {}, and this needs the name {name}", prefixes.join(" or ")))
+        }
+        TokenRefusal::QueueIsShared => denied("some names, and this affects all jobs of the queue".to_owned()),
+        TokenRefusal::JobsExceedQuota { live, added, max } => {
+            exceeded(format!("{max} live jobs (live_jobs_max); it has {live}, and this adds {added}"))
+        }
+        TokenRefusal::BytesExceedQuota { live, added, max } => {
+            exceeded(format!("{max} bytes of live jobs (live_bytes_max); it has {live}, and this adds {added}"))
+        }
+    }
+}
+
+/// What to try after such a refusal.
+pub(crate) const fn hint(refusal: &TokenRefusal) -> Option<&'static str> {
+    match refusal {
+        TokenRefusal::QueueIsOutside { .. } => Some("Choose one of these queues with --queue, or use another token."),
+        TokenRefusal::NameIsOutside { .. } => Some("Choose such a name with --name, or use another token."),
+        TokenRefusal::QueueIsShared => Some("Use a token without name prefixes."),
+        TokenRefusal::JobsExceedQuota { .. } | TokenRefusal::BytesExceedQuota { .. } => {
+            Some("Wait until some of its jobs have ended, or ask an administrator for a token with a higher quota.")
+        }
+        TokenRefusal::PersonIsInvalid | TokenRefusal::LimitsAreInvalid | TokenRefusal::RoleHasNoLimits => None,
     }
 }
 
@@ -148,5 +180,6 @@ fn show(token: &Token) -> TokenView {
         node: token.joined.as_ref().map(|joined| joined.name.clone()),
         person: token.person.clone(),
         by_name: None,
+        limits: token.limits.clone(),
     }
 }

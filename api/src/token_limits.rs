@@ -1,0 +1,66 @@
+//! Limits of a token: which jobs its holder may submit and change, and how many. The ledger enforces them.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::amount;
+
+/// Limits of a token with the role client. The default limits nothing. Reading is never limited.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct TokenLimits {
+    /// Its jobs must be in one of these queues, at most `limits::TOKEN_SCOPES_MAX`. Empty: in any.
+    pub queues: Vec<String>,
+    /// The names of its jobs must begin with one of these texts, at most `limits::TOKEN_SCOPES_MAX`. Empty: any name.
+    pub name_prefixes: Vec<String>,
+    /// How many of its jobs and tasks may be live: accepted, and not ended.
+    pub live_jobs_max: Option<u64>,
+    /// How many bytes its live jobs may take in the ledger.
+    pub live_bytes_max: Option<u64>,
+}
+
+impl TokenLimits {
+    /// Whether nothing is limited.
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        !self.has_scope() && !self.has_quota()
+    }
+
+    /// Whether queues or names are limited.
+    #[must_use]
+    pub const fn has_scope(&self) -> bool {
+        !self.queues.is_empty() || !self.name_prefixes.is_empty()
+    }
+
+    /// Whether the number or the size of live jobs is limited.
+    #[must_use]
+    pub const fn has_quota(&self) -> bool {
+        self.live_jobs_max.is_some() || self.live_bytes_max.is_some()
+    }
+
+    /// Whether the token may use this queue.
+    #[must_use]
+    pub fn covers_queue(&self, queue: &str) -> bool {
+        self.queues.is_empty() || self.queues.iter().any(|own| own == queue)
+    }
+
+    /// Whether the token may use this name.
+    #[must_use]
+    pub fn covers_name(&self, name: &str) -> bool {
+        self.name_prefixes.is_empty() || self.name_prefixes.iter().any(|prefix| name.starts_with(prefix))
+    }
+}
+
+/// For people, such as `queues a, b; names ci-*; 100 live jobs`. Empty if nothing is limited.
+impl fmt::Display for TokenLimits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = [
+            (!self.queues.is_empty()).then(|| format!("queues {}", self.queues.join(", "))),
+            (!self.name_prefixes.is_empty()).then(|| format!("names {}*", self.name_prefixes.join("*, "))),
+            self.live_jobs_max.map(|jobs| format!("{jobs} live jobs")),
+            self.live_bytes_max.map(|bytes| format!("{} live", amount::size(bytes))),
+        ];
+        f.write_str(&parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
+    }
+}

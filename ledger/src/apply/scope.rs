@@ -1,0 +1,229 @@
+//! The limits of tokens: which jobs a principal may submit and change, and how many it may have live.
+//!
+//! They are checked here, and not where requests arrive, so that they cover every path and the tokens of jobs (R51), and so that
+//! requests to different nodes can't exceed a quota together. What does not exist passes: the command itself refuses that.
+
+use std::iter::successors;
+
+use quorla_api::DefinitionChange;
+
+use crate::{
+    apply::transaction::Transaction,
+    command::{Command, DefinitionCommand, RequestStep},
+    definition::{Template, VersionRecord},
+    hot::quotas::Usage,
+    ids::{JobId, Principal},
+    ledger::{Ledger, Records},
+    reply::Refusal,
+    run::PlannedStep,
+    spec::JobSpec,
+    tables,
+    token::{TokenLimits, TokenRefusal},
+};
+
+/// Steps may take a submitter to this multiple of its quota, because the jobs that request them can't end without (R44).
+const STEPS_QUOTA_FACTOR: u64 = 2;
+
+type Checked = Result<(), TokenRefusal>;
+
+/// A principal whose token is limited to some queues or names.
+struct Scope<'l> {
+    principal: Principal,
+    limits: &'l TokenLimits,
+}
+
+impl<R: Records> Transaction<'_, R> {
+    /// Refuses a command that reaches beyond the queues and names of its principal's token.
+    pub(super) fn check_scope(&self, command: &Command) -> Checked {
+        let Some(principal) = command.principal() else { return Ok(()) };
+        let Some(limits) = self.hot().limits_of(principal).filter(|limits| limits.has_scope()) else { return Ok(()) };
+        let scope = Scope { principal, limits };
+        match command {
+            Command::Submit(submit) => scope.spec(&submit.spec),
+            Command::SubmitArray(submit) => scope.spec(&submit.spec),
+            Command::SubmitGraph(graph) => graph.jobs.iter().try_for_each(|job| scope.spec(&job.spec)),
+            Command::RequestStep(step) => self.check_step(&scope, step),
+            Command::Retry { job, .. } => self.check_retry(&scope, *job),
+            Command::Cancel { job, .. } | Command::PauseJob { job, .. } => self.check_job(&scope, *job),
+            Command::AnswerQuestion(given) => self.check_job(&scope, given.job),
+            Command::ChangeState(change) => scope.queue(&change.queue).and_then(|()| scope.name(&change.function)),
+            Command::PauseQueue { queue, .. } | Command::LimitQueue { queue, .. } => scope.whole_queue(queue),
+            Command::Definition(command) => self.check_definition_scope(&scope, command),
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses what would take a submitter beyond its quota. Returns whether it has one.
+    pub(super) fn check_quota(&self, submitter: Principal, added: Usage, is_step: bool) -> Result<bool, Refusal> {
+        let Some(limits) = self.hot().limits_of(submitter).filter(|limits| limits.has_quota()) else {
+            return Ok(false);
+        };
+        let live = self.hot().usage_of(submitter);
+        let exceeded = |max: Option<u64>, live: u64, added: u64| {
+            let max = max?.saturating_mul(if is_step { STEPS_QUOTA_FACTOR } else { 1 });
+            (added > 0 && live + added > max).then_some(max)
+        };
+        if let Some(max) = exceeded(limits.live_jobs_max, live.jobs, added.jobs) {
+            return Err(TokenRefusal::JobsExceedQuota { live: live.jobs, added: added.jobs, max }.into());
+        }
+        if let Some(max) = exceeded(limits.live_bytes_max, live.bytes, added.bytes) {
+            return Err(TokenRefusal::BytesExceedQuota { live: live.bytes, added: added.bytes, max }.into());
+        }
+        Ok(true)
+    }
+
+    /// A step belongs to the job at the top of its tree, and a task to its array.
+    fn check_job(&self, scope: &Scope<'_>, job: JobId) -> Checked {
+        let record = |job: JobId| job.is_plain().then(|| self.live_job(job).or_else(|| self.ended_job(job))).flatten();
+        match successors(record(job), |step| record(step.step_of()?.job)).last() {
+            Some(top) if top.principal == scope.principal => Ok(()),
+            Some(top) => scope.queue(&top.queue).and_then(|()| scope.name(&top.name)),
+            None => self.kept_spec(job).map_or(Ok(()), |spec| scope.spec(&spec)),
+        }
+    }
+
+    /// The name of a step is its program's own matter, and a question runs in no queue.
+    fn check_step(&self, scope: &Scope<'_>, step: &RequestStep) -> Checked {
+        self.check_job(scope, step.requester.job)?;
+        if step.question.is_some() { Ok(()) } else { scope.queue(&step.spec.queue) }
+    }
+
+    /// A retry is a new job, so it counts what that would be.
+    fn check_retry(&self, scope: &Scope<'_>, job: JobId) -> Checked {
+        self.kept_spec(job).map_or(Ok(()), |spec| scope.spec(&spec))?;
+        scope.plan(&self.read::<Vec<PlannedStep>>(&tables::run_plan(job)).unwrap_or_default())
+    }
+
+    fn check_definition_scope(&self, scope: &Scope<'_>, command: &DefinitionCommand) -> Checked {
+        match command {
+            DefinitionCommand::Apply { template, .. } => {
+                scope.template(template)?;
+                self.check_version(scope, &template.definition.name, |current| current)
+            }
+            DefinitionCommand::Change { name, change: DefinitionChange::Rollback { to }, .. } => {
+                self.check_version(scope, name, |current| current)?;
+                self.check_version(scope, name, |current| to.unwrap_or(current - 1))
+            }
+            DefinitionCommand::Change { name, .. } | DefinitionCommand::Start { name, .. } => {
+                self.check_version(scope, name, |current| current)
+            }
+            DefinitionCommand::Retry(retry) => self.check_retry(scope, retry.job),
+            DefinitionCommand::Publish(publish) => {
+                let mut readers = self.hot().definitions.readers(&publish.event);
+                readers.try_for_each(|name| self.check_version(scope, name, |current| current))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks the version of a definition that `which` chooses, given the current one.
+    fn check_version(&self, scope: &Scope<'_>, name: &str, which: impl Fn(u32) -> u32) -> Checked {
+        let Ok(record) = self.definition(name) else { return Ok(()) };
+        let version: Option<VersionRecord> = self.read(&tables::definition_version(name, which(record.version)));
+        version.map_or(Ok(()), |version| scope.template(&version.template))
+    }
+
+    /// The specification of a job, or of a task's array.
+    pub(super) fn kept_spec(&self, job: JobId) -> Option<JobSpec> {
+        self.read(&tables::spec(job.of_task().map_or(job, |(array, _)| array)))
+    }
+}
+
+impl Ledger {
+    /// Whether a principal may make a running job wait for its steps. That command does not say who asks, so the node checks it.
+    #[must_use]
+    pub fn may_suspend(&self, principal: Principal, job: JobId) -> bool {
+        let is_limited = self.hot.limits_of(principal).is_some_and(TokenLimits::has_scope);
+        !is_limited || self.running(job).is_none_or(|record| record.principal == principal)
+    }
+}
+
+impl Scope<'_> {
+    fn queue(&self, queue: &str) -> Checked {
+        match self.limits.covers_queue(queue) {
+            true => Ok(()),
+            false => Err(TokenRefusal::QueueIsOutside { queue: queue.to_owned(), queues: self.limits.queues.clone() }),
+        }
+    }
+
+    fn name(&self, name: &str) -> Checked {
+        match self.limits.covers_name(name) {
+            true => Ok(()),
+            false => {
+                Err(TokenRefusal::NameIsOutside { name: name.to_owned(), prefixes: self.limits.name_prefixes.clone() })
+            }
+        }
+    }
+
+    fn whole_queue(&self, queue: &str) -> Checked {
+        self.queue(queue)?;
+        if self.limits.name_prefixes.is_empty() { Ok(()) } else { Err(TokenRefusal::QueueIsShared) }
+    }
+
+    fn spec(&self, spec: &JobSpec) -> Checked {
+        self.queue(&spec.queue).and_then(|()| self.name(&spec.name))
+    }
+
+    fn plan(&self, plan: &[PlannedStep]) -> Checked {
+        plan.iter().try_for_each(|step| self.queue(&step.spec.queue))
+    }
+
+    fn template(&self, template: &Template) -> Checked {
+        self.name(&template.definition.name)?;
+        self.spec(&template.spec).and_then(|()| self.plan(&template.plan))
+    }
+}
+
+impl Command {
+    /// Who asks, if a client may ask for this command. A new command does not compile before it is listed here.
+    fn principal(&self) -> Option<Principal> {
+        let request = match self {
+            Self::Submit(submit) => &submit.request,
+            Self::SubmitArray(submit) => &submit.request,
+            Self::SubmitGraph(graph) => &graph.request,
+            Self::RequestStep(step) => &step.request,
+            Self::AnswerQuestion(given) => &given.request,
+            Self::ChangeState(change) => &change.request,
+            Self::Retry { request, .. }
+            | Self::Cancel { request, .. }
+            | Self::PauseJob { request, .. }
+            | Self::PauseQueue { request, .. }
+            | Self::LimitQueue { request, .. } => request,
+            Self::Definition(command) => return command.principal(),
+            // Items have no queue before their array is submitted, and `may_suspend` covers waits.
+            Self::PutItems(_) | Self::AwaitSteps(_) => return None,
+            Self::FoundCluster(_) | Self::AdmitStorage(_) | Self::BeginGeneration(_) | Self::SetVoters { .. } => {
+                return None;
+            }
+            Self::RegisterNode(_) | Self::LapseNode { .. } | Self::RetireNode { .. } | Self::GuardNode { .. } => {
+                return None;
+            }
+            Self::DrainNode(_) | Self::LabelNode(_) | Self::RemoveNode { .. } | Self::ExpelNode { .. } => return None,
+            Self::Assign(_) | Self::EndAttempt(_) | Self::NoteProgress { .. } | Self::FireTimers { .. } => return None,
+            Self::StopTasks { .. } | Self::StopSteps { .. } | Self::StopDrained { .. } => return None,
+            Self::ExpireJobs { .. } | Self::ExpireRequests { .. } | Self::ExpireEvents { .. } => return None,
+            Self::ExpireArray { .. } | Self::ExpireUpload { .. } | Self::ExpireRevocations { .. } => return None,
+            Self::StageRoot(_) | Self::ActivateRoot { .. } | Self::RemoveRoot { .. } | Self::RevokeKey(_) => {
+                return None;
+            }
+            Self::CreateToken(_) | Self::RedeemToken(_) | Self::RevokeToken { .. } => return None,
+            Self::ExpireTokens { .. } | Self::AssertHash { .. } | Self::MarkContentHash => return None,
+            Self::Secret(_) | Self::Notification(_) | Self::Audit(_) => return None,
+        };
+        Some(request.principal)
+    }
+}
+
+impl DefinitionCommand {
+    const fn principal(&self) -> Option<Principal> {
+        match self {
+            Self::Apply { request, .. } | Self::Change { request, .. } | Self::Start { request, .. } => {
+                Some(request.principal)
+            }
+            Self::Retry(retry) => Some(retry.request.principal),
+            Self::Publish(publish) => Some(publish.request.principal),
+            Self::Deliver(_) | Self::NoteDropped { .. } | Self::FireSchedules { .. } | Self::AdvanceRun { .. } => None,
+            Self::DeliverClusterEvents | Self::ExpireDeliveries { .. } => None,
+        }
+    }
+}

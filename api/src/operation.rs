@@ -36,7 +36,7 @@ pub enum Access {
     Anyone,
     /// Clients, workers and operators; and viewers, if the request changes nothing.
     Clients,
-    /// The same without viewers, although the request changes nothing.
+    /// Clients, workers and operators. For reads that viewers may not make.
     Submitters,
     /// Operators and viewers.
     Observers,

@@ -103,6 +103,8 @@ pub enum TokenRefusal {
         /// How many they may take.
         max: u64,
     },
+    /// The token has limits, and the job that the step is for has another submitter.
+    RequesterIsOfAnother,
 }
 
 impl Token {

@@ -48,6 +48,7 @@ impl NewRun {
 impl<R: Records> Transaction<'_, R> {
     pub(super) fn accept_run(&mut self, request: &Request, digest: Digest, run: NewRun, seed: u64) -> Outcome {
         let NewRun { submitter, spec, plan, progress, retry_of } = run;
+        self.check_plan_fits_quota(submitter, &plan)?;
         let run = (!plan.is_empty()).then(|| Box::new(progress));
         let extras = Some(Box::new(JobExtras { run, ..JobExtras::default() }));
         let new = NewJob { submitter, retry_of, extras, ..NewJob::new(request, digest, &spec, seed) };

@@ -8,7 +8,8 @@ use std::iter::successors;
 use quorla_api::DefinitionChange;
 
 use crate::{
-    apply::transaction::Transaction,
+    apply::transaction::{Transaction, len},
+    codec,
     command::{Command, DefinitionCommand, RequestStep},
     definition::{Template, VersionRecord},
     hot::quotas::Usage,
@@ -26,7 +27,7 @@ const STEPS_QUOTA_FACTOR: u64 = 2;
 
 type Checked = Result<(), TokenRefusal>;
 
-/// A principal whose token is limited to some queues or names.
+/// A principal whose token has limits.
 struct Scope<'l> {
     principal: Principal,
     limits: &'l TokenLimits,
@@ -36,13 +37,14 @@ impl<R: Records> Transaction<'_, R> {
     /// Refuses a command that reaches beyond the queues and names of its principal's token.
     pub(super) fn check_scope(&self, command: &Command) -> Checked {
         let Some(principal) = command.principal() else { return Ok(()) };
-        let Some(limits) = self.hot().limits_of(principal).filter(|limits| limits.has_scope()) else { return Ok(()) };
+        let Some(limits) = self.hot().limits_of(principal) else { return Ok(()) };
         let scope = Scope { principal, limits };
         match command {
+            Command::RequestStep(step) => self.check_step(&scope, step),
+            _ if !limits.has_scope() => Ok(()),
             Command::Submit(submit) => scope.spec(&submit.spec),
             Command::SubmitArray(submit) => scope.spec(&submit.spec),
             Command::SubmitGraph(graph) => graph.jobs.iter().try_for_each(|job| scope.spec(&job.spec)),
-            Command::RequestStep(step) => self.check_step(&scope, step),
             Command::Retry { job, .. } => self.check_retry(&scope, *job),
             Command::Cancel { job, .. } | Command::PauseJob { job, .. } => self.check_job(&scope, *job),
             Command::AnswerQuestion(given) => self.check_job(&scope, given.job),
@@ -72,6 +74,22 @@ impl<R: Records> Transaction<'_, R> {
         Ok(true)
     }
 
+    /// Refuses a run with a step that exceeds the submitter's quota by itself: the run would wait for it for ever (I16).
+    pub(super) fn check_plan_fits_quota(&self, submitter: Principal, plan: &[PlannedStep]) -> Checked {
+        let Some(limits) = self.hot().limits_of(submitter) else { return Ok(()) };
+        for step in plan {
+            let added = step.tasks.as_ref().map_or(1, |tasks| u64::from(tasks.last.saturating_sub(tasks.first)) + 1);
+            if let Some(max) = limits.live_jobs_max.filter(|max| added > *max) {
+                return Err(TokenRefusal::JobsExceedQuota { live: self.hot().usage_of(submitter).jobs, added, max });
+            }
+            let added = len(&codec::encode(&step.spec)).0;
+            if let Some(max) = limits.live_bytes_max.filter(|max| added > *max) {
+                return Err(TokenRefusal::BytesExceedQuota { live: self.hot().usage_of(submitter).bytes, added, max });
+            }
+        }
+        Ok(())
+    }
+
     /// A step belongs to the job at the top of its tree, and a task to its array.
     fn check_job(&self, scope: &Scope<'_>, job: JobId) -> Checked {
         let record = |job: JobId| job.is_plain().then(|| self.live_job(job).or_else(|| self.ended_job(job))).flatten();
@@ -82,13 +100,17 @@ impl<R: Records> Transaction<'_, R> {
         }
     }
 
-    /// The name of a step is its program's own matter, and a question runs in no queue.
+    /// A step acts for the submitter of its requester, so in the job of another it would escape all limits. Its name is not
+    /// checked, and a question runs in no queue.
     fn check_step(&self, scope: &Scope<'_>, step: &RequestStep) -> Checked {
         self.check_job(scope, step.requester.job)?;
+        if self.live_job(step.requester.job).is_some_and(|requester| requester.principal != scope.principal) {
+            return Err(TokenRefusal::RequesterIsOfAnother);
+        }
         if step.question.is_some() { Ok(()) } else { scope.queue(&step.spec.queue) }
     }
 
-    /// A retry is a new job, so it counts what that would be.
+    /// A retry is a new job, so its queue and name are checked like those of a submit.
     fn check_retry(&self, scope: &Scope<'_>, job: JobId) -> Checked {
         self.kept_spec(job).map_or(Ok(()), |spec| scope.spec(&spec))?;
         scope.plan(&self.read::<Vec<PlannedStep>>(&tables::run_plan(job)).unwrap_or_default())
@@ -133,7 +155,7 @@ impl Ledger {
     /// Whether a principal may make a running job wait for its steps. That command does not say who asks, so the node checks it.
     #[must_use]
     pub fn may_suspend(&self, principal: Principal, job: JobId) -> bool {
-        let is_limited = self.hot.limits_of(principal).is_some_and(TokenLimits::has_scope);
+        let is_limited = self.hot.limits_of(principal).is_some();
         !is_limited || self.running(job).is_none_or(|record| record.principal == principal)
     }
 }

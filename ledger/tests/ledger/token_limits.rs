@@ -1,6 +1,6 @@
 //! Limits of tokens: queues and names on every path, and quotas that follow from the live jobs (R5).
 
-use quorla_api::{DefinitionChange, QueueLimits};
+use quorla_api::{DefinitionChange, QueueLimits, StepTasks};
 use quorla_ledger::{
     command::{
         AnswerQuestion, ChangeState, Command, CreateToken, DefinitionCommand, GraphSpec, PutItems, Request,
@@ -126,8 +126,32 @@ fn every_path_is_limited_to_the_queues_and_names_of_the_token_also_after_its_rem
     }
     let mut world = World::limited(scope());
     for command in world.paths(&job("a", "ci-x")) {
-        assert!(!matches!(world.run(command.clone()), Reply::Refused(Refusal::Token(_))), "{command:?}");
+        let is_refused = matches!(world.run(command.clone()), Reply::Refused(Refusal::Token(_)));
+        assert_eq!(is_refused, matches!(command, Command::RequestStep(_)), "{command:?}");
     }
+}
+
+#[test]
+fn a_token_with_only_a_quota_adds_no_step_to_the_job_of_another() {
+    let mut world = World::limited(jobs_max(1));
+    world.register(1, slots(8));
+    let other = world.submit_as_bob(&plain());
+    let step = Command::RequestStep(Box::new(world.step(other, "step")));
+    assert_eq!(world.refused(step), Refusal::Token(TokenRefusal::RequesterIsOfAnother));
+    assert!(!world.ledger.may_suspend(ALICE, other));
+}
+
+#[test]
+fn a_run_is_refused_if_one_of_its_steps_could_never_start() {
+    let mut world = World::limited(jobs_max(10));
+    let mut plan = crate::runs::in_order(&["wide"]);
+    plan[0].tasks = Some(StepTasks { first: 0, last: 10, running_max: None });
+    world.define(Template { plan, ..template("d", None) });
+    let start = DefinitionCommand::Start { request: world.request(), name: "d".into(), input: None, seed: 0 };
+    assert_eq!(
+        world.refused(start.into()),
+        Refusal::Token(TokenRefusal::JobsExceedQuota { live: 0, added: 11, max: 10 })
+    );
 }
 
 #[test]

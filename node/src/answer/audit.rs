@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-/// For frequent requests, the ledger is asked this seldom whether it knows the caller, because that waits for apply.
+/// Minimum time between two look-ups of a caller's name for frequent requests, because each waits for apply.
 const LOOK_PAUSE: Duration = Duration::from_secs(1);
 /// Callers whose last look is remembered.
 const CALLERS_MAX: usize = 1_024;

@@ -192,7 +192,7 @@ impl Dispatch {
     async fn await_steps(&self, attempt: &str, principal: Principal, awaited: AwaitSteps) -> Told<StepsAwaited> {
         let AwaitSteps { requester, fence, steps } = awaited;
         if !self.consensus.inspect(|ledger| ledger.may_suspend(principal, requester)) {
-            let message = format!("{attempt}: the token is limited, and another one has submitted the job");
+            let message = format!("{attempt}: a token with limits can only suspend jobs that it has submitted");
             return Err(ErrorBody::new(ErrorCode::Denied, message));
         }
         let requester = Requester { job: requester, fence: Fence(fence) };

@@ -25,6 +25,6 @@ const fn adapt_token(token: &mut TokenView) {
 
 fn adapt_error(error: &mut ErrorBody) {
     if error.code == ErrorCode::QuotaExceeded {
-        error.code = ErrorCode::Overloaded;
+        error.code = ErrorCode::LimitExceeded;
     }
 }

@@ -147,6 +147,9 @@ pub(crate) fn explain(refusal: &TokenRefusal) -> (ErrorCode, String) {
         TokenRefusal::NameIsOutside { name, prefixes } => {
             denied(format!("names that begin with {}, and this needs the name {name}", prefixes.join(" or ")))
         }
+        TokenRefusal::RequesterIsOfAnother => {
+            denied("steps of its own jobs, and this job has another submitter".to_owned())
+        }
         TokenRefusal::QueueIsShared => denied("some names, and this affects all jobs of the queue".to_owned()),
         TokenRefusal::JobsExceedQuota { live, added, max } => {
             exceeded(format!("{max} live jobs (live_jobs_max); it has {live}, and this adds {added}"))
@@ -162,6 +165,7 @@ pub(crate) const fn hint(refusal: &TokenRefusal) -> Option<&'static str> {
     match refusal {
         TokenRefusal::QueueIsOutside { .. } => Some("Choose one of these queues with --queue, or use another token."),
         TokenRefusal::NameIsOutside { .. } => Some("Choose such a name with --name, or use another token."),
+        TokenRefusal::RequesterIsOfAnother => Some("Request the step from within the job, with the token that it has."),
         TokenRefusal::QueueIsShared => Some("Use a token without name prefixes."),
         TokenRefusal::JobsExceedQuota { .. } | TokenRefusal::BytesExceedQuota { .. } => {
             Some("Wait until some of its jobs have ended, or ask an administrator for a token with a higher quota.")

@@ -41,7 +41,11 @@ async fn frozen_past_its_lease(who: Who) {
         .await;
     eventually_holds("both run elsewhere", async || ran_again(&ending, late, 2) && ran_again(&kept, endless, 2)).await;
     kept.open();
-    let before = [trial.ended(endless).await, trial.ended(late).await];
+    let mut before = Vec::new();
+    for job in [endless, late] {
+        trial.ended(job).await;
+        before.push(trial.client.info(job).await.unwrap());
+    }
 
     trial.node(frozen).thaw().unwrap();
     eventually_holds("the node is back in a new epoch", async || {

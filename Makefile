@@ -98,8 +98,8 @@ tests: build ## unit, property, simulation and real-process tests; TEST=name for
 	  if command -v cargo-nextest >/dev/null; then cargo nextest run --workspace $(TEST); \
 	  else cargo test --workspace --lib --bins --tests $(TEST) -- --test-threads=2; fi
 
-test-python: build ## the Python client, against a cluster of its own
-	@echo '--- the Python client'
+test-python: build ## the Python client and the console, against clusters of their own
+	@echo '--- the Python client and the console'
 	@QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla" scripts/python.sh test
 
 python-types: build ## generates the JSON types of the Python client from the OpenAPI document

@@ -93,6 +93,14 @@ want_xz() {
     apt_install xz-utils || say "that failed; going on without it"
 }
 
+want_chromium() {
+    has chromium && return 0
+    can_install || { say "no chromium and no root to install it: the tests of the console in a browser are left out"; return 0; }
+    say "installing chromium: the console is tested in a real browser"
+    refresh_packages
+    apt_install chromium fonts-liberation || say "that failed; going on without it"
+}
+
 want_nextest() {
     has cargo-nextest || [ -x "$tools/bin/cargo-nextest" ] && return 0
     [ -e "$tools/nextest-failed" ] && { say "cargo-nextest could not be installed: tests run under cargo test (rm .tools/nextest-failed to try again)"; return 0; }
@@ -145,6 +153,7 @@ need_libclang
 want_ccache
 if [ "${1:-}" != program ]; then
     want_xz
+    want_chromium
     want_nextest
     want_promtool
 fi

@@ -33,6 +33,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("GraphSubmitted", 2),
             ("Secret", 2),
             ("Audit", 2),
+            ("Overview", 2),
         ],
     ),
     (
@@ -47,6 +48,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("SubmitGraph", 2),
             ("Secret", 2),
             ("Audit", 2),
+            ("Overview", 2),
         ],
     ),
     (

@@ -227,6 +227,12 @@ pub const LIST_RECORDS_MAX: usize = 20_000;
 pub const LIST_LABELS_MAX: usize = 8;
 /// Queues of one page of their list.
 pub const QUEUES_LISTED_MAX: usize = 256;
+/// Groups of stuck jobs in one answer.
+pub const STUCK_GROUPS_MAX: usize = 50;
+/// Open questions in one answer.
+pub const QUESTIONS_LISTED_MAX: usize = 100;
+/// Minutes that the activity of a cluster is counted for.
+pub const ACTIVITY_MINUTES: usize = 60;
 /// How long back a leader counts what goes through a queue.
 pub const QUEUE_FLOW_MS: u64 = 60_000;
 /// Candidates that an ambiguous prefix is answered with.

@@ -121,6 +121,7 @@ impl Request {
             Self::Secret(request) => request.operation(),
             Self::Audit(request) => request.operation(),
             Self::Worker(request) => request.operation(),
+            Self::Overview(request) => request.operation(),
 
             Self::Events(query) => {
                 declared("wait_events", "read events", Repeatable, Clients, within(query.timeout_ms, query.read))

@@ -8,6 +8,7 @@ use crate::definition::DefinitionReply;
 use crate::graph::GraphSubmitted;
 use crate::ids::JobId;
 use crate::key::KeyReply;
+use crate::overview::OverviewReply;
 use crate::queue::QueueReply;
 use crate::refusal::ErrorBody;
 use crate::role::TokenRole;
@@ -131,6 +132,8 @@ pub enum Reply {
     Secret(SecretReply),
     /// To `Audit`.
     Audit(AuditReply),
+    /// To `Overview`.
+    Overview(OverviewReply),
 }
 
 /// The server's greeting.

@@ -36,6 +36,7 @@ use crate::graph::SubmitGraph;
 use crate::ids::{JobId, RequestId};
 use crate::job::JobRequest;
 use crate::key::KeyRequest;
+use crate::overview::OverviewRequest;
 use crate::queue::QueueRequest;
 use crate::secret::SecretRequest;
 use crate::step::StepRequest;
@@ -169,6 +170,8 @@ pub enum Request {
     Secret(SecretRequest),
     /// Something about the audit log.
     Audit(AuditRequest),
+    /// Something about the cluster as a whole.
+    Overview(OverviewRequest),
 }
 
 /// Who calls, and in which version of the protocol.

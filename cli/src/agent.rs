@@ -142,7 +142,7 @@ fn of_version(version: &StateVersion) -> String {
         (None, Some(to)) => format!("by rollback to {to}"),
         (None, None) => "by reset".to_owned(),
     };
-    let by = version.by_name.as_ref().or(version.by.as_ref()).map(|by| format!(" ({})", crate::job::who(by)));
+    let by = version.by_name.as_ref().or(version.by.as_ref()).map(|by| format!(" ({})", quorla_client::words::who(by)));
     let by = by.unwrap_or_default();
     format!("{} of {}, {what}, {from}{by}", version.version, date(version.at_ms))
 }

@@ -10,6 +10,7 @@ use crate::backup::BackupCommand;
 use crate::bench::BenchCommand;
 use crate::cluster::ClusterCommand;
 use crate::config::ConfigCommand;
+use crate::console::Console;
 use crate::definition::DefinitionCommand;
 use crate::demo::Demo;
 use crate::dev::Dev;
@@ -113,6 +114,9 @@ pub(crate) enum Command {
     /// Watch nodes, queues, running jobs and workers on one screen
     #[command(after_help = crate::top::EXAMPLES)]
     Top,
+    /// Open the web console of a cluster through a local port
+    #[command(after_help = crate::console::EXAMPLES)]
+    Console(Console),
     /// Create, inspect and upgrade a cluster; manage its members and certificates
     #[command(subcommand)]
     Cluster(ClusterCommand),

@@ -1,12 +1,12 @@
 //! `quorla audit`: lists, verifies and starts the audit log.
 
 use clap::{Args, Subcommand};
+use quorla_client::words::who;
 use quorla_client::{AuditPage, AuditQuery, AuditRow, Client, ListOrder};
 use quorla_node::{Broken, Verification};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::who;
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 

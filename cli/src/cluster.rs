@@ -169,7 +169,7 @@ pub(crate) const fn disk_words(disk: NodeDisk) -> Option<&'static str> {
 pub(crate) fn drain_words(drain: &DrainView) -> String {
     let mut words = format!("{} since {}", if drain.leaves { "leaving" } else { "draining" }, date(drain.since_ms));
     if let Some(by) = &drain.by {
-        words.push_str(&format!(" by {}", crate::job::who(by)));
+        words.push_str(&format!(" by {}", quorla_client::words::who(by)));
     }
     if let Some(until_ms) = drain.until_ms {
         words.push_str(&format!(", moves running jobs at {}", date(until_ms)));

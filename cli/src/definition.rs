@@ -128,7 +128,7 @@ async fn show(arguments: &Info, session: &Session, output: &Output) -> Result<Ex
 fn comments(view: &DefinitionView, now_ms: u64) -> String {
     let mut table = Table::pairs();
     table.pair("version", format!("{} of {}", view.version, view.summary.version));
-    table.pair("applied", format!("{} by {}", date(view.applied_ms), crate::job::who(&view.applied_by)));
+    table.pair("applied", format!("{} by {}", date(view.applied_ms), quorla_client::words::who(&view.applied_by)));
     list::add_state(&mut table, &view.summary, now_ms);
     table.cells().iter().map(|row| format!("# {}\n", row.join(": "))).collect()
 }

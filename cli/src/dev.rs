@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorla_client::{Profile, TokenRole, TokenTerms, limits::VOTERS_MAX, profile};
+use quorla_client::{Profile, Token, TokenRole, TokenTerms, limits::VOTERS_MAX, profile};
 use tokio::signal::unix::{Signal, SignalKind};
 
 use crate::configured::assignment;
@@ -82,7 +82,9 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
     };
     let mut signposts = Signposts { profile: write_profile(&cluster)?, token: PathBuf::new() };
     starting.done();
-    signposts.token = write_token(&cluster).await?;
+    let (token, path) = write_token(&cluster).await?;
+    signposts.token = path;
+    greet(&cluster, &signposts, &token, output)?;
     serve(cluster, signposts, stop, restart, output).await
 }
 
@@ -93,7 +95,6 @@ async fn serve(
     mut restart: Signal,
     output: &Output,
 ) -> Result<Exit, Fault> {
-    greet(&cluster, &signposts, output)?;
     loop {
         tokio::select! {
             () = stop.asked() => break,
@@ -181,7 +182,7 @@ fn write_profile(cluster: &Cluster) -> Result<PathBuf, Fault> {
 
 /// Writes an administrator token to a file. That grants nothing new: the user who can read the file can also read the
 /// profile.
-async fn write_token(cluster: &Cluster) -> Result<PathBuf, Fault> {
+async fn write_token(cluster: &Cluster) -> Result<(Token, PathBuf), Fault> {
     let name = profile::DEV_PROFILE;
     // If the directory is used again, the cluster still has the token of its last run, which is replaced.
     let terms = TokenTerms { name: Some(name.to_owned()), replaces: true, ..terms_of(TokenRole::Admin, None) };
@@ -189,19 +190,20 @@ async fn write_token(cluster: &Cluster) -> Result<PathBuf, Fault> {
     let path = profile::directory().join(format!("{name}.token"));
     write_private(&path, &token.to_string())
         .map_err(|error| Fault::other(format!("write {}", path.display()), error))?;
-    Ok(path)
+    Ok((token, path))
 }
 
-fn greet(cluster: &Cluster, signposts: &Signposts, output: &Output) -> Result<(), Fault> {
+fn greet(cluster: &Cluster, signposts: &Signposts, token: &Token, output: &Output) -> Result<(), Fault> {
     for node in cluster.nodes() {
         tell_start(node, "", output);
     }
     let http = cluster.profile().http.unwrap_or_default();
     output.line(format_args!(
-        "Quorla runs at {http} in {}\n\nTry, in another terminal:\n  quorla job run -- echo hi\n  \
+        "Quorla runs at {http} in {}\n\nOpen the console:\n  {}\n\nTry, in another terminal:\n  quorla job run -- echo hi\n  \
          quorla cluster status\n  {}\n\nOr over HTTP, as {http}/docs describes it:\n  \
          curl -H \"Authorization: Bearer $(cat '{}')\" {http}/v1/jobs\n\nCtrl-C stops it.",
         cluster.directory().display(),
+        quorla_console::login_link(&http, &token.to_string()),
         if cluster.nodes().len() > 2 { "quorla drill kill-leader" } else { "quorla job list" },
         signposts.token.display(),
     ))

@@ -26,6 +26,7 @@ mod rows;
 mod run;
 mod show;
 pub(crate) mod step;
+mod stuck;
 mod submit;
 mod terms;
 mod tree;
@@ -42,7 +43,7 @@ pub(crate) use here::is_place;
 pub(crate) use history::detail;
 pub(crate) use request::{RequestFlags, RestartName, SignalName, backoff, key};
 pub(crate) use rows::{ended, page, state, took};
-pub(crate) use show::{held, who};
+pub(crate) use show::held;
 pub(crate) use wait::accepted;
 
 use crate::exit::Exit;

@@ -22,6 +22,7 @@ mod cluster;
 mod completion;
 mod config;
 mod configured;
+mod console;
 mod definition;
 mod demo;
 mod dev;
@@ -160,6 +161,7 @@ fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
         Command::Definition(command) => on_runtime(session.settling(definition::run(command, &session, output))),
         Command::Schedule(command) => on_runtime(session.settling(schedule::run(command, &session, output))),
         Command::Top => on_runtime(session.settling(top::run(&session, output))),
+        Command::Console(arguments) => on_runtime(session.settling(console::run(&arguments, &session, output))),
         Command::Profile(command) => profile::run(command, &session, output),
         Command::Array(command) => on_runtime(session.settling(array::run(command, &session, output))),
         Command::Node(NodeCommand::Start(start)) => start.run(),

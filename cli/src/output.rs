@@ -2,7 +2,6 @@
 //!
 //! Nothing here panics if the reader has exited.
 
-mod plain;
 mod table;
 mod time;
 mod yaml;
@@ -10,9 +9,9 @@ mod yaml;
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
 
 use clap::ValueEnum;
+use quorla_client::plain::harmless;
 use serde_json::Value;
 
-pub(crate) use plain::Plain;
 pub(crate) use table::Table;
 pub(crate) use time::{ago, date, date_in_utc, date_with_ms, moment_ms, span};
 
@@ -157,7 +156,7 @@ impl Output {
 
     /// Prints a message for people on stderr, without control characters.
     pub(crate) fn say(&self, text: impl std::fmt::Display) {
-        self.raw_stderr(format!("{}\n", plain::harmless(&text.to_string())).as_bytes());
+        self.raw_stderr(format!("{}\n", harmless(&text.to_string())).as_bytes());
     }
 
     pub(crate) fn fault(&self, fault: &Fault) {

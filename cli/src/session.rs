@@ -17,6 +17,9 @@ use crate::starting::awaited;
 /// Timeout for screens that are updated every second. A user wants to know soon that no node answers.
 const LOOK_MS_MAX: u64 = 1_000;
 
+/// Timeout for the requests of the console: longer than an election.
+const SERVE_MS_MAX: u64 = 5_000;
+
 /// Minimum time to connect for commands that wait, even if their timeout is shorter.
 const CONNECT_TO_WAIT_MS: u64 = 3_000;
 
@@ -110,6 +113,14 @@ impl Session {
         let found = self.awaited_profile().await?;
         let mut options = options_of(&found.1);
         (options.rules.give_up_after_ms, options.cuts_last_try) = (LOOK_MS_MAX, true);
+        self.connect_by(found, options, self.timeout_ms, None).await
+    }
+
+    /// Connects for the console. Its pages say themselves when no node answers.
+    pub(crate) async fn connect_to_serve(&self) -> Result<Connected, Fault> {
+        let found = self.awaited_profile().await?;
+        let mut options = options_of(&found.1);
+        (options.rules.give_up_after_ms, options.cuts_last_try) = (self.timeout_ms.unwrap_or(SERVE_MS_MAX), true);
         self.connect_by(found, options, self.timeout_ms, None).await
     }
 

@@ -1,12 +1,13 @@
 //! `quorla token`: manages tokens, which give access without a certificate.
 
 use clap::{Args, Subcommand, ValueEnum};
+use quorla_client::words::who;
 use quorla_client::{Token, TokenLimits, TokenOptions, TokenRole, TokenTerms, TokenView};
 use serde_json::json;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{bytes, span_ms, who};
+use crate::job::{bytes, span_ms};
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 
@@ -70,7 +71,7 @@ enum Role {
     Client,
     /// The same, and run functions as a worker, which sees the input of all callers
     Worker,
-    /// What clients and viewers may, and drain and label nodes, and transfer leadership
+    /// Client and viewer permissions; also drain and label nodes, and transfer leadership
     Operator,
     /// Everything
     Admin,

@@ -219,8 +219,12 @@ impl Client {
         }
     }
 
-    /// Sends a request until it is done, refused, or there is no more time.
-    async fn ask(&self, request: &Request, job: Option<JobId>) -> Result<Reply, Error> {
+    /// Sends any request, and repeats it until it is done, refused, or there is no more time. `job` is named in the error
+    /// if the outcome is unknown. The other methods are built on this one, and are easier to use.
+    ///
+    /// # Errors
+    /// As every call.
+    pub async fn ask(&self, request: &Request, job: Option<JobId>) -> Result<Reply, Error> {
         let mut tries = Tries::new(self.rules(), request.is_mutating());
         self.ask_with(request, job, &mut tries).await
     }

@@ -38,6 +38,7 @@ use crate::{
     notification::Notifications,
     outcome::StopCause,
     principal::Principals,
+    question::Question,
     queues::QueueCounts,
     record::{Ends, JobRecord, JobState, Pause, Placed},
     trust::Trust,
@@ -57,6 +58,10 @@ pub(crate) struct Hot {
     pub(crate) dependents: Dependents,
     pub(crate) definitions: Definitions,
     pub(crate) notifications: Notifications,
+    /// Questions that wait for a person.
+    pub(crate) questions: BTreeSet<JobId>,
+    /// Jobs in the stage `Held`.
+    pub(crate) paused: BTreeSet<JobId>,
     pub(crate) principals: Principals,
     pub(crate) quotas: Quotas,
     /// Shared with whoever looks: it changes seldom, and is then another one.
@@ -104,7 +109,9 @@ impl Hot {
                 let share = self.holds_place(record).then_some(&line.demand.resources);
                 self.nodes.take(record.place(), record.id, record.stop_cause(), share);
             }
-            Stage::Pausing | Stage::Held | Stage::Behind => {}
+            Stage::Held => drop(self.paused.insert(record.id)),
+            Stage::Pausing if record.asks_a_person() => drop(self.questions.insert(record.id)),
+            Stage::Pausing | Stage::Behind => {}
         }
         if let Some(node) = record.reserved {
             self.nodes.reserve(node, rank, record.id);
@@ -171,7 +178,9 @@ impl Hot {
                 let share = self.holds_place(&record).then_some(&job.line.demand.resources);
                 self.nodes.give_back(record.place(), share);
             }
-            Stage::Pausing | Stage::Held | Stage::Behind => {}
+            Stage::Held => drop(self.paused.remove(&id)),
+            Stage::Pausing => drop(self.questions.remove(&id)),
+            Stage::Behind => {}
         }
         if let Some(node) = job.reserved {
             self.nodes.release(node);
@@ -261,6 +270,10 @@ impl Stage {
 }
 
 impl JobRecord {
+    fn asks_a_person(&self) -> bool {
+        matches!(self.state, JobState::Asked { .. }) && !self.question().is_some_and(Question::is_sleep)
+    }
+
     /// Where it runs.
     ///
     /// # Panics

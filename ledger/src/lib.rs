@@ -35,6 +35,7 @@ pub mod run;
 pub mod secret;
 pub mod spec;
 pub mod step;
+pub mod stuck;
 pub mod tables;
 pub mod token;
 pub mod trust;

@@ -139,6 +139,14 @@ impl Ledger {
     }
 }
 
+impl Oldest {
+    /// The job, if one was found.
+    #[must_use]
+    pub const fn job(self) -> Option<JobId> {
+        if let Self::Job(job) = self { Some(job) } else { None }
+    }
+}
+
 impl QueueView {
     fn of(name: &str, queue: &HotQueue, oldest: Oldest) -> Self {
         let HotQueue { counts, pause, limits, .. } = queue;

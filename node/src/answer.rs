@@ -3,12 +3,14 @@
 //! ```text
 //! job, step, key, definition, array, queue, node, worker, event, output, cluster, trust, secret, audit
 //!             one folder for each concept: its answers, and its HTTP routes in `http`
+//! overview    what is stuck, open questions, and the last hour
 //! hook        verifies webhooks, and starts their runs
 //! notify      posts the ends of jobs
 //! change      proposes changes of the ledger
 //! reading     reads records of the ledger from one view
 //! refuse      turns refusals into errors for clients
 //! people      puts names into replies
+//! unavailable the errors for requests that can't be answered now
 //! permission  checks the role of the client
 //! behind      answers requests that come over HTTP, also on a node without the ledger
 //! routes      lists the HTTP routes of all concepts
@@ -29,6 +31,7 @@ mod key;
 mod node;
 mod notify;
 mod output;
+mod overview;
 mod people;
 mod permission;
 mod queue;
@@ -38,13 +41,14 @@ mod routes;
 mod secret;
 mod step;
 mod trust;
+mod unavailable;
 mod worker;
 
 use std::{pin::pin, sync::Arc, time::Duration};
 
 use quorla_actors::workers::Workers;
-use quorla_client::{Answered, ErrorBody, ErrorCode, Operation, ReadLevel, Reply, Request, Response, WorkerRequest};
-use quorla_consensus::{Consensus, ProposeError, ReadError};
+use quorla_client::{Answered, ErrorBody, Operation, ReadLevel, Reply, Request, Response, WorkerRequest};
+use quorla_consensus::{Consensus, ProposeError};
 use tokio::{
     sync::{Semaphore, watch},
     time::Instant,
@@ -72,17 +76,14 @@ pub(crate) use routes::nouns;
 use cluster::copy::Copies;
 use job::ended::Ended;
 use node::{inspections::Inspections, sightings::Sightings};
+use overview::{activity::LastHour, stuck::LastStuck};
 use queue::{flow::Flows, measured};
 use reading::Reading;
+use unavailable::{NO_LEADER, NO_LEADER_HINT};
 use worker::{progress::Progresses, stream::Streams};
 
 /// Long looks at the state at once: each occupies a thread.
 const LOOKS_MAX: usize = 8;
-
-/// Why nothing is read or changed without a leader, and what to do then.
-const NO_LEADER: &str = "no leader that a majority follows could be reached";
-const NO_LEADER_HINT: &str =
-    "See which nodes answer: quorla cluster status. Without a majority of them nothing goes on.";
 
 /// Answers requests of clients. Clones share it.
 #[derive(Clone)]
@@ -98,6 +99,8 @@ pub struct Dispatch {
     about: Arc<About>,
     ended: Arc<Ended>,
     flows: Arc<Flows>,
+    hour: Arc<LastHour>,
+    last_stuck: Arc<LastStuck>,
     looks: Arc<Semaphore>,
     room: SubmitGate,
     trust: Trust,
@@ -154,6 +157,8 @@ impl Dispatch {
             about,
             ended,
             flows,
+            hour: Arc::default(),
+            last_stuck: Arc::default(),
             looks,
             room,
             trust,
@@ -179,6 +184,7 @@ impl Dispatch {
             () = self.ended.follow(&self.consensus) => {}
             () = measured::follow(&self.consensus, &self.flows) => {}
             () = noting => {}
+            () = self.hour.sample(&self.consensus) => {}
             () = self.copies.tidy() => {}
             () = self.progress.tell(&self.consensus) => {}
         }
@@ -310,6 +316,7 @@ impl Dispatch {
             Request::Secret(request) => Box::pin(self.answer_secret(principal, request)).await,
             Request::Audit(request) => Box::pin(self.answer_audit(principal, request)).await,
             Request::Key(request) => self.answer_key(principal, request).await,
+            Request::Overview(request) => Box::pin(self.answer_overview(request)).await,
             Request::Worker(WorkerRequest::Write(asked)) => self.write_output(caller, asked).await,
             Request::NodeInfo(query) => self.node_info(query).await,
             Request::LabelNode(asked) => self.label(principal, asked).await,
@@ -354,38 +361,6 @@ impl Dispatch {
         let _turn = self.looks.acquire().await.expect("the turns are never closed");
         let dispatch = self.clone();
         tokio::task::spawn_blocking(move || look(&dispatch)).await.expect("a look at the state does not panic")
-    }
-
-    fn not_read(&self, attempt: &str, error: &ReadError) -> ErrorBody {
-        ErrorBody::new(ErrorCode::NoQuorum, format!("{attempt}: {NO_LEADER}: {error}"))
-            .hint(NO_LEADER_HINT)
-            .leader(self.leader_address())
-    }
-
-    fn not_proposed(&self, attempt: &str, error: &ProposeError) -> ErrorBody {
-        match error {
-            ProposeError::Overloaded { retry_after_ms } => {
-                ErrorBody::new(ErrorCode::Overloaded, format!("{attempt}: {error}"))
-                    .retry_after_ms(*retry_after_ms)
-                    .hint("Slow down; the cluster has as much in flight as it takes.")
-            }
-            ProposeError::NotLeader { .. } => ErrorBody::new(ErrorCode::NoQuorum, format!("{attempt}: {NO_LEADER}"))
-                .hint(NO_LEADER_HINT)
-                .leader(self.leader_address()),
-            ProposeError::TooLarge { .. } => ErrorBody::new(ErrorCode::LimitExceeded, format!("{attempt}: {error}"))
-                .hint("Send less standard input, environment or arguments."),
-            ProposeError::Unknown => ErrorBody::new(
-                ErrorCode::OutcomeUnknown,
-                format!("{attempt}: whether it was done is not known, for the leader changed or did not answer"),
-            )
-            .hint(change::ASK_AGAIN),
-        }
-    }
-
-    fn shutting_down(&self, attempt: &str) -> ErrorBody {
-        ErrorBody::new(ErrorCode::ShuttingDown, format!("{attempt}: this node is stopping"))
-            .hint("Ask another node.")
-            .leader(self.address_of_another())
     }
 }
 

@@ -23,6 +23,7 @@ use crate::identity::KeyFiles;
 pub use keys::{KEYS, Key};
 pub use notify::NotifyConfig;
 pub use problem::{Origin, Problem, ProblemCode, Problems};
+pub use validate::oidc::OidcConfig;
 
 /// Where configuration comes from, weakest first: file, environment, flags.
 #[derive(Clone, Debug, Default)]
@@ -77,6 +78,8 @@ pub struct Config {
     pub backup: BackupConfig,
     /// `[notify]`
     pub notify: NotifyConfig,
+    /// `[oidc]`
+    pub oidc: OidcConfig,
     /// `[metrics]`
     pub metrics: MetricsConfig,
     /// `[log]`

@@ -9,6 +9,7 @@
 //!   input, output, live, problem                                   what handlers take and give
 //!   document, wording, page                                        OpenAPI, for programs and for people
 //! api          the router of the API
+//! visitor      lets the console ask the cluster; its pages are in the crate `quorla-console`
 //! hook         webhooks, which have a signature instead of a token
 //! ```
 //!
@@ -34,13 +35,14 @@ pub(crate) mod route;
 mod server;
 mod share;
 mod stall;
+mod visitor;
 mod wording;
 
 use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::middleware::from_fn_with_state;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use serde_json::{Value, json};
 
@@ -52,6 +54,7 @@ pub use asked::Gateway;
 pub use certificate::{CertificateError, TlsFiles};
 pub use readiness::{Gate, Readiness, Reason};
 pub use server::{HttpError, HttpServer, HttpSettings};
+pub use visitor::{ConsoleGate, Visitor};
 
 /// What whoever runs the node looks at.
 pub struct Operators {
@@ -69,7 +72,6 @@ pub struct Operators {
 pub(crate) fn routes(operators: Operators, gateway: Gateway, nouns: fn() -> Vec<Noun>) -> Router {
     let Operators { metrics_path, metrics, readiness, is_public } = operators;
     let open = Router::new()
-        .route("/", get(|| async { Redirect::to(document::PATHS[0]) }))
         .route("/healthz", get(health))
         .route("/readyz", get(ready).with_state(readiness))
         .merge(hook::router(&gateway));

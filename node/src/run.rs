@@ -34,6 +34,7 @@ use tokio::sync::watch;
 use crate::{
     config::Config,
     guard::Guard,
+    http::ConsoleGate,
     identity::{Credentials, Custody},
     output::Output,
 };
@@ -54,6 +55,8 @@ const GROUP: GroupId = GroupId(0);
 pub struct StartOptions {
     /// How the node runs its warden.
     pub warden: WardenCommand,
+    /// Makes the pages of the console, which the HTTP port serves beside the API.
+    pub console: fn(&Config, ConsoleGate) -> axum::Router,
 }
 
 /// Where a node listens, with the ports that the system chose.
@@ -84,7 +87,7 @@ impl Node {
         let credentials = Credentials::load(&config.transport.files)?;
         // Before anybody hears of this node: a second one on the same directory must not speak in its name.
         let (found, guard) = open_directory(&config, &credentials).await?;
-        let network = Network::start(&config, credentials).await?;
+        let network = Network::start(&config, credentials, &options).await?;
         let listening = network.listening();
         let gates = (network.readiness.require("consensus"), network.readiness.require("service"));
         // Once in a cluster's life, by the node that was made for it (R25).

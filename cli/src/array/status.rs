@@ -104,7 +104,7 @@ pub(super) fn document(array: &ArrayView, pace: &Pace) -> Document {
         table.maybe(state, (count > 0).then_some(count));
     }
     table.pair("submitted", date(array.submitted_ms));
-    table.maybe("submitted by", array.submitted_by.as_deref().map(crate::job::who));
+    table.maybe("submitted by", array.submitted_by.as_deref().map(quorla_client::words::who));
     table.maybe("ended at", array.ended_ms.map(date));
     table.maybe("rate", pace.per_1000_s(array).map(words));
     table.maybe("time left", pace.left_ms(array).map(span));

@@ -3,12 +3,13 @@
 use std::cmp::Reverse;
 
 use clap::Args;
-use quorla_client::{Cause, DefinitionHistory, DefinitionNote, Noted, RunSummary, SkipReason};
+use quorla_client::words::who;
+use quorla_client::{Cause, DefinitionHistory, DefinitionNote, Noted, RunSummary};
 use serde::Serialize;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{state, took, who};
+use crate::job::{state, took};
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
 
@@ -103,25 +104,13 @@ fn note_row(note: &DefinitionNote) -> [String; 5] {
         Noted::Resumed => ("resumed", Vec::new()),
         Noted::Skipped { first_due_ms, last_due_ms, reason } => {
             let until = if last_due_ms == first_due_ms { String::new() } else { format!(" to {}", date(last_due_ms)) };
-            ("skipped", vec![format!("due {}{until}: {}", date(first_due_ms), why(reason))])
+            ("skipped", vec![format!("due {}{until}: {}", date(first_due_ms), reason.describe())])
         }
-        Noted::Dropped(reason) => ("dropped", vec![why(reason).to_owned()]),
+        Noted::Dropped(reason) => ("dropped", vec![reason.describe().to_owned()]),
     };
     details.extend((note.count > 1).then(|| format!("{} times", note.count)));
     details.extend(note.by.as_ref().map(|by| format!("by {}", who(by))));
     [date(note.at_ms), "-".to_owned(), what.to_owned(), "-".to_owned(), details.join(", ")]
-}
-
-const fn why(reason: SkipReason) -> &'static str {
-    match reason {
-        SkipReason::Missed => "missed during an outage",
-        SkipReason::Changed => "the schedule was paused or changed",
-        SkipReason::RunIsWaiting => "an earlier run had not started yet",
-        SkipReason::ClusterIsFull => "the cluster had reached a limit on jobs or queues",
-        SkipReason::QuotaIsUsed => "the token that applied it had used up its quota",
-        SkipReason::Paused => "the definition was paused",
-        SkipReason::BodyIsTooLarge => "the body of the webhook was too large",
-    }
 }
 
 #[cfg(test)]

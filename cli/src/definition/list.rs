@@ -5,7 +5,6 @@ use quorla_client::{DefinitionSummary, Times, Trigger};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::state;
-use crate::job::who;
 use crate::output::{Document, Output, Table, ago, date, json, printed, span};
 use crate::session::Session;
 
@@ -54,7 +53,7 @@ pub(crate) fn trigger(on: Option<&Trigger>) -> String {
 pub(super) fn add_state(table: &mut Table, definition: &DefinitionSummary, now_ms: u64) {
     table.pair("state", activity(definition));
     if let Some(pause) = &definition.paused {
-        table.pair("paused", format!("{} by {}", date(pause.since_ms), who(&pause.by)));
+        table.pair("paused", format!("{} by {}", date(pause.since_ms), pause.who()));
         table.maybe("reason", pause.reason.as_ref());
     }
     table.maybe("next run", definition.next_due_ms.map(date));

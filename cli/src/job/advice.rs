@@ -7,9 +7,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use quorla_client::profile::state_directory;
+use quorla_client::words::shell_words;
 use quorla_client::{AttemptOutcome, JobState, JobView};
 
-use super::{here, show};
+use super::here;
 use crate::output::Output;
 
 /// This file marks that the user was told what happens to the files of a job.
@@ -50,7 +51,7 @@ pub(super) fn after_failure(job: &JobView, directory: Option<&str>, here: &Path)
         }
         (AttemptOutcome::Failed, [_, arguments @ ..]) if directory.is_none() => {
             let file = arguments.iter().find(|word| is_file_of(here, word))?;
-            let command = show::words(&job.command);
+            let command = shell_words(&job.command);
             Some(format!(
                 "quorla: {file} is in this directory, but the job ran in an empty one\n  \
                  try:  quorla job run -C . -- {command}"
@@ -69,7 +70,7 @@ fn unquoted(line: &str, here: &Path) -> String {
     let needs_directory = if runs_here { needs_shell } else { words.any(|word| is_file_of(here, word)) };
     let directory = if needs_directory { "-C . " } else { "" };
     match needs_shell {
-        true => format!("{directory}-- {}", show::words(&["sh".to_owned(), "-c".to_owned(), line.to_owned()])),
+        true => format!("{directory}-- {}", shell_words(&["sh".to_owned(), "-c".to_owned(), line.to_owned()])),
         false => format!("{directory}-- {line}"),
     }
 }
@@ -80,9 +81,9 @@ fn not_started(program: &str, directory: Option<&str>, here: &Path) -> Option<St
     let file = fs::metadata(&path).ok().filter(Metadata::is_file);
     if file.as_ref().is_some_and(|file| file.permissions().mode() & 0o111 == 0) {
         let path = path.strip_prefix(here).unwrap_or(&path).display().to_string();
-        return Some(format!("chmod +x {}", show::words(&[path])));
+        return Some(format!("chmod +x {}", shell_words(&[path])));
     }
-    let program = show::words(&[program.to_owned()]);
+    let program = shell_words(&[program.to_owned()]);
     (file.is_none() || has_interpreter(&path)).then(|| {
         format!(
             "copy {program} to the nodes and use its absolute path there, or pass a script as input: \

@@ -1,6 +1,7 @@
 //! `quorla call`: calls a function of a worker. Input and result are JSON.
 
 use clap::Args;
+use quorla_client::plain::Plain;
 use quorla_client::{Function, JobRequest, Payload};
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ use super::{input, submit, told};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::function::function;
-use crate::output::{Output, Plain, printed};
+use crate::output::{Output, printed};
 use crate::session::{Connected, Session};
 
 pub(crate) const EXAMPLES: &str = "Examples:\n  quorla call resize '{\"image\": \"cat.png\", \"width\": 64}'\n  \

@@ -6,7 +6,7 @@ use quorla_client::{Client, JobPage, JobState, ListOrder, ListQuery, ReadLevel};
 
 use super::duration::label;
 use super::moment::Moment;
-use super::{question, rows};
+use super::{question, rows, stuck};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Output, printed};
@@ -17,7 +17,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job list --state running,
     quorla job list --watch --state running\n  \
     quorla job list --array g7k2 --state failed,running\n  \
     quorla job list --label team=search --since 2h --state failed\n  \
-    quorla job list --node n2 --oldest\n  quorla job list --questions\n  \
+    quorla job list --node n2 --oldest\n  quorla job list --questions\n  quorla job list --stuck\n  \
     quorla job list --queue hashes --name sha -o id | xargs -n1 quorla job cancel\n\n\
     AGE counts from the submit; RUN is how long the latest attempt has run, or ran. For arrays, TRIES shows how \
     many tasks have ended. With -o json, `next` is the --cursor of the next page, or null.\n\n\
@@ -54,6 +54,10 @@ pub(crate) struct List {
     /// Only questions that wait for an answer; `quorla job answer` gives it
     #[arg(long, conflicts_with_all = ["state", "array"])]
     questions: bool,
+    /// Only what can't continue until a person acts, grouped by reason
+    #[arg(long, conflicts_with_all =
+        ["state", "queue", "name", "label", "since", "until", "node", "questions", "oldest", "limit", "cursor", "array"])]
+    stuck: bool,
     /// Show the oldest jobs first
     #[arg(long)]
     oldest: bool,
@@ -76,6 +80,10 @@ pub(crate) struct List {
 pub(super) async fn run(arguments: List, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let connected = session.connect().await?;
     let read = if arguments.stale { ReadLevel::Stale } else { ReadLevel::Linearizable };
+    if arguments.stuck {
+        let client = connected.client.reading(read);
+        return arguments.watch.run(output, async |output: &Output| stuck::show(&client, output).await).await;
+    }
     let array = match &arguments.array {
         Some(text) => Some(connected.job(text).await?),
         None => None,

@@ -7,10 +7,11 @@ use std::collections::VecDeque;
 use std::io::IsTerminal as _;
 
 use quorla_client::amount::size;
+use quorla_client::plain::Plain;
 use quorla_client::{Client, GapReason, JobId, JobLogs, OutputGap, OutputRecord, OutputStream, Tail};
 
 use crate::fault::Fault;
-use crate::output::{Output, Plain, date_with_ms};
+use crate::output::{Output, date_with_ms};
 
 /// Options for the output.
 #[derive(Clone, Copy, Debug, Default)]
@@ -239,14 +240,7 @@ fn words(gap: &OutputGap) -> String {
         None if from > 1 => format!("all output of attempt {attempt} after record {}", from - 1),
         None => format!("all output of attempt {attempt}"),
     };
-    let why = match reason {
-        GapReason::DiskLow => "not recorded: the disk of its node was nearly full",
-        GapReason::Expired => "deleted, because only the newest output is kept",
-        GapReason::EndUnknown => "lost with its node's process or disk",
-        GapReason::NodeIsGone => "its node is gone",
-        GapReason::AttemptForgotten => "the job had too many attempts",
-    };
-    format!("missing: {which} ({why})")
+    format!("missing: {which} ({})", reason.describe())
 }
 
 /// Maximum size of the records that are held back for the last lines.

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use clap::Args;
-use quorla_client::{AWAKE, Client, Error, JobId, JobPhase, JobState, JobView, ListQuery, Question, Steps};
+use quorla_client::{
+    AWAKE, Client, Error, JobId, JobPhase, JobState, JobView, ListQuery, Question, Steps, words::shell_words,
+};
 use serde_json::json;
 
-use super::{input, run::own_failure, show::words, span_ms};
+use super::{input, run::own_failure, span_ms};
 use crate::{
     exit::Exit,
     fault::Fault,
@@ -93,7 +95,7 @@ pub(super) async fn answer(arguments: Answer, session: &Session, output: &Output
     check_allowed(&arguments.answer, found.question.as_deref().map_or(&[], |question| &question.answers))?;
     let answered = connected.client.answer(found.id, arguments.answer).await?;
     let mut table = Table::pairs();
-    table.pair("question", what_is_asked(&found));
+    table.pair("question", found.question_text());
     table.pair("answer", &answered.answer);
     printed(output, &Document { json: to_json(&answered), table, ids: vec![found.id.to_string()] }, Exit::OK)
 }
@@ -125,7 +127,7 @@ async fn find(client: &Client, job: JobId, answer: &str, output: &Output) -> Res
             0 => {}
             several => {
                 let fault = Fault::usage(format!("answer a question: job {job} asks {several} questions"));
-                let details = open.iter().map(|open| format!("{}  {}", open.id, what_is_asked(open))).collect();
+                let details = open.iter().map(|open| format!("{}  {}", open.id, open.question_text())).collect();
                 return Err(Fault { details, ..fault.hint("Give the id of one of them.") });
             }
         }
@@ -138,12 +140,7 @@ fn check_allowed(answer: &String, allowed: &[String]) -> Result<(), Fault> {
         return Ok(());
     }
     let message = format!("answer a question: {answer:?} is not allowed");
-    Err(Fault::usage(message).hint(format!("Allowed answers: {}", words(allowed))))
-}
-
-/// What is asked. A job that must not run twice asks whether it has run.
-fn what_is_asked(job: &JobView) -> String {
-    if job.attempts_total == 0 { job.command.concat() } else { format!("done? {}", words(&job.command)) }
+    Err(Fault::usage(message).hint(format!("Allowed answers: {}", shell_words(allowed))))
 }
 
 /// Open questions of a job; for the answer that wakes it, what it sleeps in.
@@ -182,13 +179,13 @@ fn document(questions: &[JobView]) -> Document {
     let mut table = Table::new(["ID", "QUESTION", "ANSWERS", "UNTIL", "ASKED BY"]);
     for job in questions {
         let question = job.question.as_deref();
-        let answers = question.map(|question| words(&question.answers)).filter(|answers| !answers.is_empty());
+        let answers = question.map(|question| shell_words(&question.answers)).filter(|answers| !answers.is_empty());
         let until = question.and_then(|question| question.until_ms).map(date);
         let asked_by = job.step_of.map(|job| job.short());
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         table.row([
             job.id.short(),
-            what_is_asked(job),
+            job.question_text(),
             answers.unwrap_or_else(|| "any".to_owned()),
             or_dash(until),
             or_dash(asked_by),

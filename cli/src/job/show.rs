@@ -1,5 +1,6 @@
 //! `quorla job info`.
 
+use quorla_client::words::{shell_words, who};
 use quorla_client::{
     AttemptOutcome, AttemptView, JobPhase, JobState, JobView, PauseView, Payload, Progress, QuestionView, Usage,
 };
@@ -15,8 +16,6 @@ use crate::session::Session;
 
 /// Maximum length of a result in the table. JSON has all of it.
 const RESULT_CHARS_SHOWN: usize = 200;
-/// Number of characters of a fingerprint that identify a key.
-const PRINCIPAL_CHARS_SHOWN: usize = 16;
 
 pub(super) async fn run(which: &Which, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let connected = session.connect().await?;
@@ -38,7 +37,7 @@ pub(super) fn document(job: &JobView) -> Document {
         _ if job.question.is_some() && job.attempts_total == 0 => table.pair("question", job.command.concat()),
         Some(function) => table.pair("function", named(function)),
         None if !job.run_steps.is_empty() => {}
-        None => table.pair("command", words(&job.command)),
+        None => table.pair("command", shell_words(&job.command)),
     }
     table.pair("state", stands(job.phase, job.state));
     if let Some(question) = &job.question {
@@ -86,7 +85,7 @@ fn add_question(table: &mut Table, question: &QuestionView) {
     table.maybe("details", question.details.as_ref().map(beginning));
     table.maybe(
         "allowed answers",
-        Some(&question.answers).filter(|answers| !answers.is_empty()).map(|answers| words(answers)),
+        Some(&question.answers).filter(|answers| !answers.is_empty()).map(|answers| shell_words(answers)),
     );
     table.maybe("time for an answer", question.until_ms.map(date));
     table.maybe("answer after that", question.otherwise.as_ref());
@@ -97,30 +96,13 @@ fn add_question(table: &mut Table, question: &QuestionView) {
 
 /// The state, and for a job that has steps, what it waits for.
 pub(super) fn stands(phase: Option<JobPhase>, state: JobState) -> String {
-    match phase {
-        Some(JobPhase::Waiting) => "waiting for steps".to_owned(),
-        Some(JobPhase::Closing) => "waiting until its steps have stopped".to_owned(),
-        Some(JobPhase::Asked) => "waiting for an answer".to_owned(),
-        Some(JobPhase::Sleeping) => "sleeping".to_owned(),
-        Some(JobPhase::Blocked) => "waiting for other jobs".to_owned(),
-        Some(JobPhase::Skipped) => "skipped".to_owned(),
-        None => state.to_string(),
-    }
+    phase.map_or(state.as_str(), JobPhase::describe).to_owned()
 }
 
 /// Since when something is paused, by whom, and why.
 pub(crate) fn held(pause: &PauseView) -> String {
-    let by = pause.by_name.clone().unwrap_or_else(|| who(&pause.by));
     let reason = pause.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
-    format!("since {}, by {by}{reason}", date(pause.since_ms))
-}
-
-/// The name of a token, or the beginning of the fingerprint of a key.
-pub(crate) fn who(by: &str) -> String {
-    match by.len() > PRINCIPAL_CHARS_SHOWN && by.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-        true => format!("the key {}", &by[..PRINCIPAL_CHARS_SHOWN]),
-        false => by.to_owned(),
-    }
+    format!("since {}, by {}{reason}", date(pause.since_ms), pause.who())
 }
 
 /// The beginning of a result, for a table.
@@ -174,19 +156,9 @@ fn used(usage: &Usage) -> String {
     }
 }
 
-/// The command, quoted for a shell.
-pub(super) fn words(command: &[String]) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:=,+@%".contains(c);
-    let quoted = |word: &String| match !word.is_empty() && word.chars().all(plain) {
-        true => word.clone(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    };
-    command.iter().map(quoted).collect::<Vec<_>>().join(" ")
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{Payload, Progress, Usage, beginning, how_far, used, words};
+    use super::{Payload, Progress, Usage, beginning, how_far, used};
 
     #[test]
     fn a_call_says_how_far_it_is_and_what_it_gave() {
@@ -204,11 +176,5 @@ mod tests {
         assert_eq!(used(&call), "ran 2ms");
         let process = Usage { cpu_user_ms: 1, memory_bytes_max: 1_025, ..call };
         assert_eq!(used(&process), "ran 2ms with 1ms of CPU and at most 2 KiB");
-    }
-
-    #[test]
-    fn a_command_is_shown_as_a_shell_would_read_it() {
-        let command = ["sh", "-c", "echo it's", ""].map(str::to_owned);
-        assert_eq!(words(&command), r"sh -c 'echo it'\''s' ''");
     }
 }

@@ -110,7 +110,7 @@ async fn serve(mut config: Config, join: Option<Token>, is_local: bool) -> Resul
         }
         config.cluster.seeds.extend(token.addresses);
     }
-    let options = StartOptions { warden: WardenCommand::this_program() };
+    let options = StartOptions { warden: WardenCommand::this_program(), console: crate::console::on_node::routes };
     let mut node = tokio::select! {
         started = Node::start(config, options) => started.map_err(fault)?,
         () = stop.asked() => return Ok(Exit::INTERRUPTED),

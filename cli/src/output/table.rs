@@ -1,8 +1,7 @@
 //! Tables: aligned on a terminal, tab-separated for programs. Control characters in cells are removed.
 
 use comfy_table::{Attribute, Cell, Color, ContentArrangement};
-
-use super::plain::harmless;
+use quorla_client::plain::harmless;
 
 /// A table with a header.
 #[derive(Clone, Debug, Default)]

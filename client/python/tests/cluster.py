@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -34,9 +35,12 @@ class Cluster:
 
     url: str
     token: str
+    link: str
+    """Logs in to the console."""
 
-    def __init__(self, nodes: int = 1) -> None:
+    def __init__(self, nodes: int = 1, settings: Sequence[str] = ()) -> None:
         self._nodes = nodes
+        self._settings = settings
 
     def __enter__(self) -> Cluster:
         assert PROGRAM, "QUORLA_TESTS_PROGRAM names the program"
@@ -55,11 +59,13 @@ class Cluster:
             str(self._nodes),
             "--data-dir",
             str(here / "cluster"),
+            *(f"--set={setting}" for setting in self._settings),
         ]
         with (here / "log").open("w") as log:
             self._dev = subprocess.Popen(command, env=self._environment, stdout=subprocess.PIPE, stderr=log, text=True)
         try:
-            self.url = self._greeting()
+            self.url = self._printed(r"Quorla runs at (http\S+)")
+            self.link = self._printed(r" +(http\S+/console/login#\S+)")
             self.token = self.quorla("token", "create", "--role", "admin").strip()
         except BaseException:
             print((here / "log").read_text())
@@ -93,11 +99,16 @@ class Cluster:
         document: dict[str, Any] = json.loads(fetch(f"{self.url}/v1/openapi.json", self.token))
         return document
 
-    def _greeting(self) -> str:
-        """Where it is, once it serves."""
+    def nodes(self) -> dict[str, int]:
+        """The process id of each node, by its URL."""
+        log = (Path(self._directory.name) / "log").read_text()
+        return {url: int(pid) for pid, url in re.findall(r"process (\d+), quic \S+ (http\S+)", log)}
+
+    def _printed(self, pattern: str) -> str:
+        """Waits for a line of the greeting."""
         assert self._dev.stdout
         for line in self._dev.stdout:
-            found = re.match(r"Quorla runs at (http\S+)", line)
+            found = re.match(pattern, line)
             if found:
                 return found[1]
         raise AssertionError("the cluster did not start")

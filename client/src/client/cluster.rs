@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorla_api::{
     ClusterStatus, ContentHash, ContentHashQuery, DrainNode, LabelNode, NodeDetail, NodeLabels, NodeQuery, NodeView,
-    NodeWait, NodeWork, Reply, Request,
+    NodeWait, NodeWork, OverviewReply, OverviewRequest, Reply, Request, Stuck,
 };
 
 use super::{Client, call_for, patience::Patience};
@@ -24,6 +24,18 @@ pub struct DrainTerms {
 }
 
 impl Client {
+    /// The jobs that can't continue until a person acts, grouped by reason.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] when there is no quorum to read with.
+    pub async fn stuck(&self) -> Result<Stuck, Error> {
+        let request = Request::Overview(OverviewRequest::Stuck(self.read));
+        match self.ask(&request, None).await? {
+            Reply::Overview(OverviewReply::Stuck(stuck)) => Ok(stuck),
+            _ => Err(super::foreign(&request)),
+        }
+    }
+
     /// Every node.
     ///
     /// # Errors

@@ -30,7 +30,7 @@ const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=rocksdb.F
 const FILES_BY_TABLE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=3}";
 /// Every flush touches all tables, so the first level is written again every few flushes. It must be small.
 const FIRST_LEVEL_BYTES: u64 = 16 << 20;
-/// Of the first level; each further level has files of twice the size.
+/// File size in the first level; it doubles with each further level.
 const FILE_BYTES: u64 = 4 << 20;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 const GENERATION: &str = "generation-";

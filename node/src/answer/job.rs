@@ -2,7 +2,7 @@
 
 pub mod convert;
 pub(super) mod ended;
-mod explain;
+pub(super) mod explain;
 pub(super) mod graph;
 pub(super) mod http;
 pub(super) mod list;

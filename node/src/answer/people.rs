@@ -68,7 +68,11 @@ impl Dispatch {
     }
 
     fn name_in_pause(&self, pause: &mut Option<PauseView>) {
-        pause.iter_mut().for_each(|pause| pause.by_name = self.name_for(Some(&pause.by)));
+        *pause = pause.take().map(|pause| self.named_pause(pause));
+    }
+
+    pub(super) fn named_pause(&self, pause: PauseView) -> PauseView {
+        PauseView { by_name: self.name_for(Some(&pause.by)), ..pause }
     }
 
     fn name_in_nodes(&self, nodes: &mut [NodeView]) {

@@ -1,6 +1,6 @@
 //! Lists the HTTP routes of all concepts.
 
-use super::{array, audit, cluster, definition, event, job, key, node, queue, secret, step, worker};
+use super::{array, audit, cluster, definition, event, job, key, node, overview, queue, secret, step, worker};
 use crate::http::api::Noun;
 
 /// The routes of each concept, in the order of the documentation.
@@ -28,6 +28,7 @@ pub(crate) fn nouns() -> Vec<Noun> {
             key::routes(),
         ),
         noun("queues", "Where jobs wait. A queue is there while it has jobs, or is paused.", queue::routes()),
+        noun("overview", "What needs the attention of a person.", overview::routes()),
         noun("secrets", "Passwords and tokens that jobs use by name. No answer has a value.", secret::routes()),
         noun("nodes", "The machines, and taking one out of work.", node::http::routes()),
         noun("events", "What happens in the cluster, in its order and without a gap.", event::http::routes()),

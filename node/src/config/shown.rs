@@ -17,7 +17,8 @@ impl Config {
     /// names of their files, and nothing else.
     pub fn shown(&self) -> Value {
         let mut sections = Map::new();
-        let keys = [self.of_node(), self.of_cluster(), self.of_jobs(), self.of_storage(), self.of_operators()];
+        let keys =
+            [self.of_node(), self.of_cluster(), self.of_jobs(), self.of_storage(), self.of_operators(), self.of_oidc()];
         for (path, value) in keys.into_iter().flatten() {
             let (section, key) = path.split_once('.').expect("a key has a section");
             sections.entry(section).or_insert_with(|| json!({}))[key] = value;
@@ -128,6 +129,21 @@ impl Config {
             ("log.filter", json!(log.filter)),
             ("log.file", json!(log.file)),
         ]
+    }
+
+    fn of_oidc(&self) -> Vec<(&'static str, Value)> {
+        let oidc = &self.oidc;
+        let mut keys = vec![
+            ("oidc.issuer", json!(oidc.issuer)),
+            ("oidc.client_id", json!(oidc.client_id)),
+            ("oidc.client_secret_file", json!(oidc.client_secret_file)),
+            ("oidc.console_url", json!(oidc.console_url)),
+            ("oidc.name_claim", json!(oidc.name_claim)),
+            ("oidc.role_claim", json!(oidc.role_claim)),
+            ("oidc.session", span(oidc.session)),
+        ];
+        keys.extend(oidc.roles.iter().map(|(key, _, values)| (*key, json!(values))));
+        keys
     }
 }
 

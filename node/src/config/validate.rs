@@ -1,6 +1,7 @@
 //! Turns a draft into a [`Config`]: types, ranges, and what must hold between values. Collects every problem.
 
 mod http;
+pub(super) mod oidc;
 mod storage;
 
 use std::collections::BTreeMap;
@@ -45,6 +46,7 @@ pub(super) fn build(draft: &Draft, problems: &mut Problems) -> Config {
         retention: reader.retention(),
         backup: reader.backup(),
         notify: reader.notify(),
+        oidc: reader.oidc(),
         metrics: reader.metrics(),
         log: reader.log(),
         node,

@@ -65,7 +65,11 @@ impl Asked {
 
     /// What the cluster answers.
     pub(crate) async fn ask(&self, request: Request) -> Result<Reply, Problem> {
-        Ok(self.front().ask(&self.caller, request).await?)
+        Ok(self.answer(request).await?)
+    }
+
+    pub(super) async fn answer(&self, request: Request) -> Result<Reply, ErrorBody> {
+        self.front().ask(&self.caller, request).await
     }
 
     /// Draws ids.

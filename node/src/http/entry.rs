@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
@@ -35,7 +35,7 @@ pub(super) struct Remote(pub(super) IpAddr);
 /// Lets a request in, or answers why not.
 pub(super) async fn admit(State(gateway): State<Gateway>, mut request: Request, next: Next) -> Response {
     let is_read = document::PATHS.contains(&request.uri().path());
-    let from = request.extensions().get::<Remote>().map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |remote| remote.0);
+    let from = address_of(request.extensions());
     let token = token(request.headers(), is_read);
     let asked = match token {
         Ok(token) => let_in(gateway, &token, from).await,
@@ -50,7 +50,11 @@ pub(super) async fn admit(State(gateway): State<Gateway>, mut request: Request, 
     }
 }
 
-async fn let_in(gateway: Gateway, token: &Token, from: IpAddr) -> Result<Asked, Problem> {
+pub(super) fn address_of(request: &Extensions) -> IpAddr {
+    request.get::<Remote>().map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |remote| remote.0)
+}
+
+pub(super) async fn let_in(gateway: Gateway, token: &Token, from: IpAddr) -> Result<Asked, Problem> {
     let brings = Brings::Secret(Secret::from(token));
     let peer = gateway.parts.front.let_in(Entrant { brings, from }).await.map_err(|refusal| refused(&refusal))?;
     if peer.role == TokenRole::Node {

@@ -100,6 +100,12 @@ impl Problem {
         self
     }
 
+    /// Why a token was not accepted: `denied` if that is final.
+    pub(super) fn into_refusal(self) -> ErrorBody {
+        let is_final = self.0.retry_after_ms.is_none();
+        ErrorBody::new(if is_final { ErrorCode::Denied } else { ErrorCode::Overloaded }, self.0.detail)
+    }
+
     pub(crate) fn is(&self, code: ErrorCode) -> bool {
         self.0.code == code.as_str()
     }

@@ -9,7 +9,7 @@ use quorla_actors::{
 use quorla_consensus::{Admission, Channel, Consensus, DataDirectory, FOUNDING_RAFT_ID, Owner, Storage};
 use quorla_ledger::ids::{self, StorageId};
 
-use super::{GROUP, Listening, NodeError, blocking, cluster_of, join, open, open::Found, parts};
+use super::{GROUP, Listening, NodeError, StartOptions, blocking, cluster_of, join, open, open::Found, parts};
 use crate::{
     answer::{self, About},
     clock::SystemClock,
@@ -17,7 +17,7 @@ use crate::{
     endpoint::{Endpoint, NodeStream, Routes},
     front::Front,
     gossip::{Company, Member},
-    http::{self, Gate, HttpServer, Readiness},
+    http::{self, ConsoleGate, Gate, HttpServer, Readiness},
     identity::Credentials,
     link::{ClusterLink, Inspection},
     metrics::Metrics,
@@ -52,14 +52,20 @@ pub(super) enum Joined {
 }
 
 impl Network {
-    pub(super) async fn start(config: &Config, credentials: Credentials) -> Result<Self, NodeError> {
+    pub(super) async fn start(
+        config: &Config,
+        credentials: Credentials,
+        options: &StartOptions,
+    ) -> Result<Self, NodeError> {
         let routes = Arc::new(Routes::default());
         let endpoint = Endpoint::bind(parts::endpoint_settings(config, credentials.clone()), routes)?;
         let readiness = Readiness::default();
         let metrics = Metrics::install()?;
         let front = Front::default();
         let operators = parts::operators(config, metrics.clone(), readiness.clone());
-        let answers = http::routes(operators, parts::gateway(config, front.clone()), answer::nouns);
+        let gateway = parts::gateway(config, front.clone());
+        let gate = ConsoleGate::new(gateway.clone(), credentials.own.key, config.node.name.clone());
+        let answers = http::routes(operators, gateway, answer::nouns).merge((options.console)(config, gate));
         let http = HttpServer::start(&parts::http_settings(config), answers).await?;
         let book = PeerBook::beside(&config.node.data_dir);
         let company =

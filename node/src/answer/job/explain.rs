@@ -226,7 +226,7 @@ fn deadlines(record: &JobRecord) -> Vec<JobDeadline> {
     own.into_iter().chain(whole).map(shown).collect()
 }
 
-fn rejected(node: &NodeView<'_>, rejection: &Rejection, demand: &Demand, now: Millis) -> NodeRejection {
+pub(crate) fn rejected(node: &NodeView<'_>, rejection: &Rejection, demand: &Demand, now: Millis) -> NodeRejection {
     let record = node.record();
     let plain = |reason, detail: String| NodeRejection {
         node: record.name.clone(),

@@ -37,7 +37,7 @@ impl Input for AgentAt {
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::new(GET, "/v1/agents", "list_agents", "List functions with their keys, a page at a time", list),
+        Route::new(GET, "/v1/agents", "list_agent_keys", "List functions with their keys, a page at a time", list),
         Route::new(GET, "/v1/agents/{agent}", "get_agent", "Read one with its last calls", show),
         Route::new(GET, "/v1/agents/{agent}/state", "get_agent_state", "Read what it remembers", state),
         Route::new(POST, "/v1/agents/{agent}/state", "change_agent_state", "Change what it remembers", change)

@@ -5,8 +5,8 @@ use std::fmt::Debug;
 
 use quorla_client::codec::{decode_body, encode_body};
 use quorla_client::{
-    AuditRequest, DefinitionRequest, KeyRequest, QueueRequest, Request, SecretRequest, StepRequest, TokenRole,
-    WorkerRequest,
+    AuditRequest, DefinitionRequest, KeyRequest, OverviewRequest, QueueRequest, Request, SecretRequest, StepRequest,
+    TokenRole, WorkerRequest,
 };
 use serde::de::DeserializeOwned;
 
@@ -27,6 +27,8 @@ const MORE: &str = r#"
 {"Key":{"State":{"of":{"queue":"q","function":"f","key":"k"},"read":"stale"}}}
 {"Key":{"Change":{"request_id":"$ID","of":{"queue":"q","function":"f","key":"k"}}}}
 {"Audit":"Start"}
+{"Overview":{"Questions":"stale"}}
+{"Overview":{"Activity":{"by_queue":true}}}
 {"Secret":{"List":"stale"}}
 {"Secret":{"Remove":{"request_id":"$ID","name":"db"}}}
 {"DrainNode":{"request_id":"$ID","node":"n","draining":true,"leaves":true,"shrinks":false}}
@@ -45,7 +47,7 @@ const PERMITTED: &[(&str, &str)] = &[
         "wait_job job_info list_jobs resolve_prefix job_history job_logs explain_job wait_output array_status \
          queue_info list_queues list_steps list_agents agent_info agent_state check_definition list_definitions \
          definition_info definition_history due_times wait_events list_workers list_nodes node_info wait_node \
-         cluster_status",
+         cluster_status list_stuck list_questions activity",
     ),
     (
         "admin operator client worker",
@@ -118,6 +120,7 @@ fn the_table_is_tested_with_every_role_and_every_nested_request() {
         ("Definition(", variants::<DefinitionRequest>()),
         ("Secret(", variants::<SecretRequest>()),
         ("Audit(", variants::<AuditRequest>()),
+        ("Overview(", variants::<OverviewRequest>()),
     ] {
         let within = requests.iter().filter(|request| format!("{request:?}").starts_with(outer));
         // The nested variant follows the mark, the version and the outer variant.

@@ -283,13 +283,6 @@ async fn what_the_documentation_shows_is_understood() {
 }
 
 #[tokio::test]
-async fn whoever_opens_the_port_in_a_browser_is_led_to_the_documentation() {
-    let answered = Site::new().ask("get", "/", &[], "").await;
-    assert_eq!(answered.status, StatusCode::SEE_OTHER);
-    assert_eq!(answered.headers["location"], PATHS[0]);
-}
-
-#[tokio::test]
 async fn a_browser_reads_the_documentation_with_the_token_as_its_password_and_nothing_else() {
     let site = Site::new();
     let basic = format!("Basic {}", STANDARD.encode(format!("anybody:{}", site.token(TokenRole::Client))));

@@ -10,9 +10,9 @@ use crate::answer::permission::tests::{ROLES, roles_for};
 const PERMITTED: &[(&str, &str)] = &[
     (
         "admin operator client worker viewer",
-        "list_nodes get_node list_agents get_agent get_agent_state get_array list_jobs get_job wait_for_job read_logs \
+        "list_nodes get_node list_agents list_agent_keys get_agent get_agent_state get_array list_jobs get_job wait_for_job read_logs \
          explain_job get_job_history list_definitions get_definition get_definition_history list_due_times read_events \
-         list_workers list_queues get_queue get_cluster list_steps",
+         list_workers list_queues get_queue get_cluster list_steps list_stuck",
     ),
     (
         "admin operator client worker",

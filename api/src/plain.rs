@@ -1,4 +1,4 @@
-//! Makes the output of jobs safe for a terminal.
+//! Makes the output of jobs safe for a terminal or a page.
 //!
 //! Escape sequences are removed, also incomplete ones. Other control characters are shown as symbols. Invalid UTF-8 and
 //! characters that change the direction of text are replaced. Tabs and line feeds are kept. A carriage return becomes a
@@ -22,7 +22,7 @@ enum State {
 
 /// Converts bytes to safe text, even if they are split at any point.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Plain {
+pub struct Plain {
     state: State,
     /// Whether the last byte was a carriage return, which is not printed yet.
     returned: bool,
@@ -35,7 +35,7 @@ const UNKNOWN: char = char::REPLACEMENT_CHARACTER;
 
 impl Plain {
     /// The text of these bytes. An incomplete character at the end is kept for the next call.
-    pub(crate) fn text(&mut self, bytes: &[u8]) -> String {
+    pub fn text(&mut self, bytes: &[u8]) -> String {
         let mut all = std::mem::take(&mut self.begun);
         all.extend_from_slice(bytes);
         let mut text = String::with_capacity(all.len());
@@ -114,7 +114,8 @@ impl Plain {
 }
 
 /// Makes a whole text safe.
-pub(super) fn harmless(text: &str) -> String {
+#[must_use]
+pub fn harmless(text: &str) -> String {
     Plain::default().text(text.as_bytes())
 }
 

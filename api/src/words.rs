@@ -1,0 +1,99 @@
+//! Words for people that the command line and the console share.
+
+use crate::definition::SkipReason;
+use crate::view::{GapReason, JobPhase, JobView, PauseView};
+
+/// Characters of a fingerprint that are enough to tell it from others.
+const FINGERPRINT_CHARS_SHOWN: usize = 16;
+
+/// The name of a person or token, or the beginning of the fingerprint of a key.
+#[must_use]
+pub fn who(by: &str) -> String {
+    match by.len() > FINGERPRINT_CHARS_SHOWN && by.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        true => format!("the key {}", &by[..FINGERPRINT_CHARS_SHOWN]),
+        false => by.to_owned(),
+    }
+}
+
+/// A command, quoted for a shell.
+#[must_use]
+pub fn shell_words(command: &[String]) -> String {
+    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:=,+@%".contains(c);
+    let quoted = |word: &String| match !word.is_empty() && word.chars().all(plain) {
+        true => word.clone(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    };
+    command.iter().map(quoted).collect::<Vec<_>>().join(" ")
+}
+
+impl PauseView {
+    /// Who paused it.
+    #[must_use]
+    pub fn who(&self) -> String {
+        self.by_name.clone().unwrap_or_else(|| who(&self.by))
+    }
+}
+
+impl JobView {
+    /// What the job asks, if it is a question. A job that must not run twice asks whether it has run.
+    #[must_use]
+    pub fn question_text(&self) -> String {
+        if self.attempts_total == 0 { self.command.concat() } else { format!("done? {}", shell_words(&self.command)) }
+    }
+}
+
+impl JobPhase {
+    /// What a job in this phase does.
+    #[must_use]
+    pub const fn describe(self) -> &'static str {
+        match self {
+            Self::Waiting => "waiting for steps",
+            Self::Closing => "waiting until its steps have stopped",
+            Self::Asked => "waiting for an answer",
+            Self::Sleeping => "sleeping",
+            Self::Blocked => "waiting for other jobs",
+            Self::Skipped => "skipped",
+        }
+    }
+}
+
+impl GapReason {
+    /// Why output is missing.
+    #[must_use]
+    pub const fn describe(self) -> &'static str {
+        match self {
+            Self::DiskLow => "not recorded: the disk of its node was nearly full",
+            Self::Expired => "deleted, because only the newest output is kept",
+            Self::EndUnknown => "lost with its node's process or disk",
+            Self::NodeIsGone => "its node is gone",
+            Self::AttemptForgotten => "the job had too many attempts",
+        }
+    }
+}
+
+impl SkipReason {
+    /// Why no run was started.
+    #[must_use]
+    pub const fn describe(self) -> &'static str {
+        match self {
+            Self::Missed => "missed during an outage",
+            Self::Changed => "the schedule was paused or changed",
+            Self::RunIsWaiting => "an earlier run had not started yet",
+            Self::ClusterIsFull => "the cluster had reached a limit on jobs or queues",
+            Self::Paused => "the definition was paused",
+            Self::BodyIsTooLarge => "the body of the webhook was too large",
+            Self::QuotaIsUsed => "the token that applied it had used up its quota",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::shell_words;
+
+    #[test]
+    fn a_command_is_shown_as_a_shell_would_read_it() {
+        let command = ["sh", "-c", "echo it's", ""].map(str::to_owned);
+        assert_eq!(shell_words(&command), r"sh -c 'echo it'\''s' ''");
+    }
+}

@@ -1,0 +1,78 @@
+//! `quorla console`: serves the console on a local port, and asks the cluster over the profile's own connection.
+
+pub(crate) mod on_node;
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use async_trait::async_trait;
+use axum::http::Extensions;
+use clap::Args;
+use quorla_client::{Client, Error, ErrorBody, ErrorCode, Reply, Request, Token};
+use quorla_console::{Cluster, Entrance, Settings, login_link};
+use quorla_node::http::{HttpServer, HttpSettings};
+use sha2::{Digest as _, Sha256};
+
+use crate::{exit::Exit, fault::Fault, output::Output, session::Session, stop::Stop};
+
+pub(crate) const EXAMPLES: &str = "Examples:\n  quorla console\n  quorla --profile prod console --port 8080\n\n\
+    Prints a link that logs in. The pages show and allow what your profile may see and do. Only this machine can open \
+    them, and only while the command runs. The nodes need no HTTPS certificate for this.";
+
+/// The console has a lower limit for its forms.
+const BODY_BYTES_MAX: u64 = 1 << 20;
+
+#[derive(Debug, Args)]
+pub(crate) struct Console {
+    /// Local port [default: a free one]
+    #[arg(long)]
+    port: Option<u16>,
+}
+
+/// Lets in the browser that has opened the link. Other users of this machine can reach the port, too.
+struct Local {
+    client: Client,
+    /// SHA-256 of the secret in the link. Comparing digests tells nothing about the secret by its timing.
+    digest: [u8; 32],
+}
+
+struct Forwarded(Client);
+
+pub(crate) async fn run(arguments: &Console, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    let mut stop = Stop::or_hangup()?;
+    let connected = session.connect_to_serve().await?;
+    let secret = Token::draw(false, [0; 32], Vec::new(), None).to_string();
+    let digest: [u8; 32] = Sha256::digest(&secret).into();
+    // Each run has its own cookie, so that consoles of several clusters can be open at once.
+    let cookie = format!("quorla-{:02x}{:02x}", digest[0], digest[1]);
+    let settings = Settings { cookie, is_https: false, is_forwarded: true, sessions: None, oidc: None };
+    let routes = quorla_console::router(Local { client: connected.client, digest }, settings);
+    let bind = SocketAddr::from((Ipv4Addr::LOCALHOST, arguments.port.unwrap_or(0)));
+    let server = HttpServer::start(&HttpSettings { bind, body_bytes_max: BODY_BYTES_MAX, files: None }, routes).await;
+    let server = server.map_err(|error| Fault::other("open the console", error).hint("Choose another --port."))?;
+    output.say(format!("The console of {} is at this link. Ctrl-C closes it.", connected.profile));
+    output.line(login_link(&format!("http://{}", server.local_addr()), &secret))?;
+    stop.asked().await;
+    server.stop().await;
+    Ok(Exit::OK)
+}
+
+#[async_trait]
+impl Entrance for Local {
+    async fn enter(&self, token: &str, _: &Extensions) -> Result<Box<dyn Cluster>, ErrorBody> {
+        match <[u8; 32]>::from(Sha256::digest(token)) == self.digest {
+            true => Ok(Box::new(Forwarded(self.client.clone()))),
+            false => Err(ErrorBody::new(ErrorCode::Denied, "this is not the link that `quorla console` has printed")),
+        }
+    }
+}
+
+#[async_trait]
+impl Cluster for Forwarded {
+    async fn ask(&self, request: Request) -> Result<Reply, ErrorBody> {
+        self.0.ask(&request, None).await.map_err(|error| match error {
+            Error::Refused(body) | Error::NotNow(body) => *body,
+            Error::OutcomeUnknown { .. } => ErrorBody::new(ErrorCode::OutcomeUnknown, error.to_string()),
+            _ => ErrorBody { hint: error.hint(), ..ErrorBody::new(ErrorCode::NoQuorum, error.to_string()) },
+        })
+    }
+}

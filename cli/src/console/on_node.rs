@@ -1,0 +1,71 @@
+//! Connects the console to the node that serves it. Neither crate knows the other.
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use axum::{Router, http::Extensions};
+use quorla_client::{ErrorBody, ErrorCode, Reply, Request, Token, TokenRole};
+use quorla_console::{Cluster, Entrance, OidcSettings, Sessions, Settings};
+use quorla_node::{
+    config::{Config, OidcConfig},
+    http::{ConsoleGate, Visitor},
+};
+
+struct Gate(ConsoleGate);
+
+struct Entered(Visitor);
+
+/// The routes of the console of a node.
+pub(crate) fn routes(config: &Config, gate: ConsoleGate) -> Router {
+    let oidc = provider(config.oidc.clone());
+    // A proxy in front of the node may be what speaks HTTPS.
+    let is_https =
+        config.http.files.is_some() || oidc.as_ref().is_some_and(|oidc| oidc.console_url.starts_with("https:"));
+    let sessions: Arc<dyn Sessions> = Arc::new(Gate(gate.clone()));
+    quorla_console::router(
+        Gate(gate),
+        Settings { cookie: "quorla".to_owned(), is_https, is_forwarded: false, sessions: Some(sessions), oidc },
+    )
+}
+
+fn parse(token: &str) -> Result<Token, ErrorBody> {
+    token.parse::<Token>().map_err(|error| ErrorBody::new(ErrorCode::Denied, error.to_string()))
+}
+
+fn provider(config: OidcConfig) -> Option<OidcSettings> {
+    Some(OidcSettings {
+        issuer: config.issuer?,
+        client_id: config.client_id?,
+        client_secret_file: config.client_secret_file,
+        console_url: config.console_url?,
+        name_claim: config.name_claim,
+        role_claim: config.role_claim,
+        roles: config.roles.into_iter().map(|(_, role, values)| (role, values)).collect(),
+        session: config.session,
+    })
+}
+
+#[async_trait]
+impl Entrance for Gate {
+    async fn enter(&self, token: &str, request: &Extensions) -> Result<Box<dyn Cluster>, ErrorBody> {
+        Ok(Box::new(Entered(self.0.enter(&parse(token)?, request).await?)))
+    }
+}
+
+#[async_trait]
+impl Sessions for Gate {
+    async fn open(&self, person: String, role: TokenRole, life: Duration) -> Result<String, ErrorBody> {
+        self.0.open_session(person, role, life).await.map(|token| token.to_string())
+    }
+
+    async fn close(&self, token: &str) -> Result<(), ErrorBody> {
+        self.0.close_session(&parse(token)?).await
+    }
+}
+
+#[async_trait]
+impl Cluster for Entered {
+    async fn ask(&self, request: Request) -> Result<Reply, ErrorBody> {
+        self.0.ask(request).await
+    }
+}

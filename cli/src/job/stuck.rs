@@ -1,0 +1,40 @@
+//! `quorla job list --stuck`: the rows of the console's first page.
+
+use quorla_client::{Client, StuckGroup, StuckReason, words::shell_words};
+
+use crate::{
+    exit::Exit,
+    fault::Fault,
+    output::{Document, Output, Table, json, printed, span},
+};
+
+pub(super) async fn show(client: &Client, output: &Output) -> Result<Exit, Fault> {
+    let stuck = client.stuck().await?;
+    let mut table = Table::new(["JOB", "STUCK FOR", "WHY", "WHAT HELPS"]);
+    for group in &stuck.groups {
+        table.row([group.what(), span(stuck.now_ms.saturating_sub(group.since_ms)), group.why.clone(), help(group)]);
+    }
+    let ids = stuck.groups.iter().filter_map(|group| group.job).map(|job| job.to_string()).collect();
+    let json = if output.is_lines() { json(&stuck.groups) } else { json(&stuck) };
+    output.screen()?;
+    let exit = printed(output, &Document { json, table, ids }, Exit::OK)?;
+    if stuck.more {
+        output.say("there may be more reasons than are shown");
+    } else if stuck.groups.is_empty() {
+        output.say("nothing is stuck");
+    }
+    Ok(exit)
+}
+
+fn help(group: &StuckGroup) -> String {
+    let job = group.job.map(|job| job.short()).unwrap_or_default();
+    match group.reason {
+        StuckReason::QueueIsPaused => {
+            format!("quorla queue resume {}", shell_words(std::slice::from_ref(&group.queue)))
+        }
+        StuckReason::JobIsPaused => format!("quorla job resume {job}"),
+        StuckReason::RunFailed => format!("quorla job retry {job}"),
+        StuckReason::NoWorker => "start a worker".to_owned(),
+        StuckReason::NoNode => format!("provide a node that fits, or cancel it; see quorla job explain {job}"),
+    }
+}

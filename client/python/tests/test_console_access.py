@@ -1,0 +1,189 @@
+"""Who may see and do what in the console: every page and every form, with every role."""
+
+from __future__ import annotations
+
+import json
+import re
+import signal
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from cluster import PATIENCE, PROGRAM, Cluster
+from visitor import Visitor, words
+
+import quorla
+
+pytestmark = pytest.mark.skipif(not PROGRAM, reason="QUORLA_TESTS_PROGRAM names no program: make test-python does")
+
+SOURCES = Path(__file__).parents[3] / "console" / "src"
+ALL = "admin operator client worker viewer"
+CHANGERS = "admin operator client worker"
+AGENT = {"queue": "default", "function": "f", "key": "k"}
+
+PAGES = {
+    "/": ALL,
+    "/console/jobs": ALL,
+    "/console/job?id={job}": ALL,
+    "/console/output.txt?id={job}": ALL,
+    "/console/questions": ALL,
+    "/console/agents": ALL,
+    "/console/agent?queue=default&function=f&key=k": ALL,
+    "/console/queues": ALL,
+    "/console/queue?name=default": ALL,
+    "/console/definitions": ALL,
+    "/console/definition?name=d": ALL,
+    "/console/nodes": ALL,
+    "/console/account": ALL,
+    "/console/confirm?action=cancel&job={job}": ALL,
+    "/console/changes?from=1": ALL,
+    "/console/others": ALL,
+    "/console/audit": "admin operator viewer",
+}
+OPEN = {"/console/login", "/console/style.css", "/console/live.js", "/console/oidc", "/console/oidc/callback"}
+
+FORMS = {
+    **{action: ({"job": "{job}"}, CHANGERS) for action in ["retry", "cancel", "pause_job", "resume_job", "answer"]},
+    **{action: ({"queue": "q"}, CHANGERS) for action in ["pause_queue", "resume_queue", "limit_queue"]},
+    **{action: ({"definition": "d"}, CHANGERS) for action in ["run", "pause_definition", "resume_definition"]},
+    **{action: (AGENT, CHANGERS) for action in ["reset", "roll_back"]},
+    **{action: ({"node": "n1"}, "admin operator") for action in ["drain", "undrain"]},
+}
+
+
+class Site:
+    """A cluster with one of everything, and a visitor for each role."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.client = quorla.Client(cluster.url, cluster.token)
+        self.job = str(self.client.submit(["false"]))
+        self.client.wait(self.job, PATIENCE)
+        self.client.submit(quorla.call("f", 1, key="k"))
+        self.client.apply_definition({"name": "d", "job": quorla.job(["true"])})
+        self.visitors = {role: Visitor(cluster.url, self.token(role)) for role in ALL.split()}
+        self.visitors["joining node"] = Visitor(cluster.url)
+        self.visitors["joining node"].cookies["quorla"] = cluster.quorla("cluster", "join-token").strip()
+        self.visitors["stranger"] = Visitor(cluster.url)
+
+    def token(self, role: str, *more: str) -> str:
+        return self.cluster.quorla("token", "create", "--role", role, *more).strip()
+
+
+@pytest.fixture(scope="module")
+def site() -> Iterator[Site]:
+    with Cluster() as cluster:
+        yield Site(cluster)
+
+
+def is_let_in(status: int, location: str) -> bool:
+    return status != 403 and not location.startswith("/console/login")
+
+
+def test_the_tables_have_every_page_and_every_form() -> None:
+    paths = {path for file in SOURCES.rglob("*.rs") for path in re.findall(r'"(/console/[a-z./]+)"', file.read_text())}
+    assert paths - OPEN - {"/console/do", "/console/logout"} == {page.split("?")[0] for page in PAGES} - {"/"}
+    actions = (SOURCES / "action.rs").read_text().split("enum Action {")[1].split("\n}")[0]
+    assert {name.lower() for name in re.findall(r"(\w+) \{", actions)} == {name.replace("_", "") for name in FORMS}
+
+
+@pytest.mark.parametrize(("page", "roles"), PAGES.items())
+def test_a_page_is_shown_to_its_roles_only(site: Site, page: str, roles: str) -> None:
+    answers = {role: visitor.get(page.format(job=site.job)) for role, visitor in site.visitors.items()}
+    assert [role for role, answer in answers.items() if answer.status < 300] == roles.split()
+    for answer in answers.values():
+        assert answer.status < 300 or not is_let_in(answer.status, answer.headers.get("location", ""))
+        assert answer.headers["content-security-policy"].startswith("default-src 'none'")
+    assert b"/console/do" not in answers["viewer"].data, "a viewer gets no buttons"
+
+
+@pytest.mark.parametrize("action", FORMS)
+def test_a_form_is_accepted_from_its_roles_only(site: Site, action: str) -> None:
+    fields, roles = FORMS[action]
+    form = {"action": action, "answer": "yes", **{name: value.format(job=site.job) for name, value in fields.items()}}
+    answers = {role: it.post("/console/do", {**form, "csrf": it.csrf()}) for role, it in site.visitors.items()}
+    let_in = [role for role, answer in answers.items() if is_let_in(answer.status, answer.headers.get("location", ""))]
+    assert let_in == roles.split()
+    assert "can't be read" not in words(answers["admin"])
+
+
+def test_a_form_from_another_site_or_login_changes_nothing(site: Site) -> None:
+    admin, form = site.visitors["admin"], {"action": "pause_queue", "queue": "forged"}
+    assert admin.post("/console/do", form).status == 403
+    assert admin.post("/console/do", {**form, "csrf": site.visitors["client"].csrf()}).status == 403
+    assert admin.post("/console/do", {**form, "csrf": admin.csrf()}, site="same-site").status == 403
+    assert Visitor(admin.url).post("/console/login", {"token": site.cluster.token}, site="cross-site").status == 403
+    assert site.client.queue("forged")["paused"] is None
+
+
+def test_a_form_that_is_sent_twice_takes_effect_once(site: Site) -> None:
+    admin = site.visitors["admin"]
+    form = {"action": "run", "definition": "d", "csrf": admin.csrf(), "once": "double-click"}
+    [run] = {admin.post("/console/do", form).headers["location"] for _ in range(2)}
+    assert run.startswith("/console/job?id=")
+
+
+def test_a_login_is_hidden_from_scripts_and_the_api_and_ends_with_its_token(site: Site) -> None:
+    visitor = Visitor(site.cluster.url)
+    assert "not a token" in words(visitor.post("/console/login", {"token": "hunter2"}))
+    token = site.token("viewer", "--name", "leaving")
+    assert (
+        "; HttpOnly; SameSite=Lax" in visitor.post("/console/login", {"token": f" {token}\r\n"}).headers["set-cookie"]
+    )
+    assert "Logged in as leaving" in visitor.text("/console/account")
+    assert visitor.get("/v1/jobs").status == 401
+    site.cluster.quorla("token", "revoke", "leaving")
+    assert visitor.get("/").headers["location"] == "/console/login"
+
+
+def test_ten_thousand_jobs_are_paged_and_are_one_row_of_what_is_stuck(site: Site) -> None:
+    viewer = site.visitors["viewer"]
+    site.cluster.quorla("queue", "pause", "many", "--reason", "the database is down")
+    for _ in range(10):
+        site.client.submit_many([quorla.job(["true"], queue="many")] * 1000)
+    first = viewer.get("/")
+    assert len(first.data + viewer.get("/console/style.css").data + viewer.get("/console/live.js").data) < 100 << 10
+    groups = json.loads(site.cluster.quorla("job", "list", "--stuck", "-o", "json"))["groups"]
+    assert [(group["reason"], group["jobs"]) for group in groups] == [("no_worker", 1), ("queue_is_paused", 10_000)]
+    assert "10,001 jobs are stuck" in words(first)
+    assert "No worker offers the function f" in words(first)
+    seen: list[str] = []
+    pages = ["/console/jobs?queue=many"]
+    while pages:
+        page = viewer.get(pages.pop().replace("&amp;", "&")).data.decode()
+        seen += re.findall(r'<tr id="([^"]+)"', page)
+        pages = re.findall(r'rel="next" href="([^"]+)"', page)
+    assert len(seen) == len(set(seen)) == 10_000
+
+
+def test_quorla_console_lets_in_only_its_link(site: Site) -> None:
+    command = [PROGRAM or "", "console"]
+    with subprocess.Popen(command, env=site.cluster.environment(), stdout=subprocess.PIPE, text=True) as console:
+        try:
+            assert console.stdout
+            url, secret = console.stdout.readline().strip().split("/console/login#token=")
+            assert Visitor(url, site.cluster.token).get("/").status == 303
+            visitor = Visitor(url, secret)
+            assert "false failed" in visitor.text(f"/console/job?id={site.job}")
+            visitor.post("/console/do", {"action": "pause_queue", "queue": "forwarded", "csrf": visitor.csrf()})
+            assert site.client.queue("forwarded")["paused"]
+        finally:
+            console.send_signal(signal.SIGINT)
+    assert console.returncode == 0
+
+
+def test_paused_jobs_and_tasks_that_fit_nowhere_are_stuck_and_those_that_wait_for_a_limit_are_not() -> None:
+    with Cluster() as cluster:
+        client = quorla.Client(cluster.url, cluster.token)
+        cluster.quorla("queue", "set", "one", "--running", "1")
+        *_, paused = client.submit_many([quorla.job(["sleep", "600"], queue="one")] * 3)
+        cluster.quorla("job", "pause", str(paused), "--reason", "later")
+        cluster.quorla("array", "submit", "--tasks", "1-7", "--constraint", "gpu=big", "--", "true")
+        groups = client.ask("GET", "/v1/stuck")["groups"]
+        assert [(group["reason"], group["jobs"]) for group in groups] == [("job_is_paused", 1), ("no_node", 7)]
+        assert groups[0]["why"].endswith("paused it: later")
+        assert "n1: needs gpu=big" in groups[1]["why"]
+        cluster.quorla("node", "label", "n1", "gpu=big")
+        cluster.quorla("job", "resume", str(paused))
+        assert client.ask("GET", "/v1/stuck")["groups"] == []

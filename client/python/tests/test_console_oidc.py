@@ -1,0 +1,156 @@
+"""Logins through a small identity provider. Its tokens are signed by PyJWT, not by code of ours."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import threading
+import time
+from collections.abc import Iterator
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from typing import Any
+from urllib.parse import parse_qsl, urlsplit
+
+import jwt
+import pytest
+from cluster import PROGRAM, Cluster
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from visitor import Visitor, words
+
+pytestmark = pytest.mark.skipif(not PROGRAM, reason="QUORLA_TESTS_PROGRAM names no program: make test-python does")
+
+KEYS: dict[str, Any] = {
+    "old": rsa.generate_private_key(65537, 2048),
+    "new": rsa.generate_private_key(65537, 2048),
+    "curve": ec.generate_private_key(ec.SECP256R1()),
+}
+CALLBACK = "http://localhost/console/oidc/callback"
+
+
+class Issuer(HTTPServer):
+    """Publishes keys, and gives the ID token that the test has prepared to the holder of the code verifier."""
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), Endpoints)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.published = ["old", "curve"]
+        self.challenge = self.id_token = self.console = ""
+
+
+class Endpoints(BaseHTTPRequestHandler):
+    server: Issuer
+
+    def do_GET(self) -> None:
+        url = self.server.url
+        if self.path == "/keys":
+            self._answer(200, {"keys": [public_key(name) for name in self.server.published]})
+        else:
+            places = {"authorization_endpoint": f"{url}/login", "token_endpoint": f"{url}/token"}
+            self._answer(200, {"issuer": url, "jwks_uri": f"{url}/keys", **places})
+
+    def do_POST(self) -> None:
+        form = dict(parse_qsl(self.rfile.read(int(self.headers["content-length"])).decode()))
+        challenge = base64.urlsafe_b64encode(hashlib.sha256(form["code_verifier"].encode()).digest()).rstrip(b"=")
+        client = base64.b64decode(self.headers["authorization"].split()[1])
+        if (challenge.decode(), client, form["redirect_uri"]) == (self.server.challenge, b"quorla:s%2F1", CALLBACK):
+            self._answer(200, {"id_token": self.server.id_token})
+        else:
+            self._answer(400, {"error": "invalid_grant"})
+
+    def _answer(self, status: int, body: dict[str, Any]) -> None:
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(body).encode())
+
+
+def public_key(name: str) -> dict[str, Any]:
+    algorithm: Any = jwt.get_algorithm_by_name("ES256" if name == "curve" else "RS256")
+    return {"kid": name, **algorithm.to_jwk(KEYS[name].public_key(), as_dict=True)}
+
+
+@pytest.fixture(scope="module")
+def issuer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Issuer]:
+    secret = tmp_path_factory.mktemp("oidc") / "secret"
+    secret.write_bytes(b"s/1\r\n")
+    with Issuer() as issuer:
+        threading.Thread(target=issuer.serve_forever, daemon=True).start()
+        keys = [f"issuer={issuer.url}", "client_id=quorla", "console_url=http://localhost"]
+        keys += [f"client_secret_file={secret}", "operators=ops", "viewers=staff"]
+        with Cluster(settings=[f"oidc.{key}" for key in keys]) as cluster:
+            issuer.console = cluster.url
+            yield issuer
+        issuer.shutdown()
+
+
+def log_in(
+    issuer: Issuer, key: str = "old", kid: str | None = None, alg: str = "RS256", state: str = "", **changes: Any
+) -> tuple[Visitor, str]:
+    """Returns the visitor, and the page that the console leads to or the words of its refusal."""
+    visitor = Visitor(issuer.console)
+    asked = dict(parse_qsl(urlsplit(visitor.get("/console/oidc?back=/console/nodes").headers["location"]).query))
+    claims = {"iss": issuer.url, "aud": asked["client_id"], "exp": time.time() + 300, "nonce": asked["nonce"]}
+    claims |= {"email": "ann@example.com", "groups": ["staff", "ops"], **changes}
+    secret: Any = {"none": None, "HS256": "shared" * 8}.get(alg, KEYS[key])
+    issuer.challenge = asked["code_challenge"]
+    issuer.id_token = jwt.encode(claims, secret, alg, headers={"kid": kid or key})
+    answer = visitor.get(f"/console/oidc/callback?code=c&state={state or asked['state']}")
+    return visitor, answer.headers.get("location") or words(answer)
+
+
+@pytest.mark.parametrize(
+    ("how", "role"),
+    [({}, "operator"), ({"groups": "staff"}, "viewer"), ({"key": "curve", "alg": "ES256"}, "operator")],
+)
+def test_a_person_gets_the_first_role_that_fits(issuer: Issuer, how: dict[str, Any], role: str) -> None:
+    visitor, page = log_in(issuer, **how)
+    assert page == "/console/nodes"
+    assert f"Logged in as ann@example.comYour role is {role}" in visitor.text("/console/account")
+
+
+@pytest.mark.parametrize(
+    ("how", "reason"),
+    [
+        ({"exp": 1_700_000_000}, "has expired"),
+        ({"exp": None}, "has expired"),
+        ({"nbf": 2**40}, "is not valid yet"),
+        ({"aud": "other"}, "another audience"),
+        ({"aud": ["quorla", "other"], "azp": "other"}, "another audience"),
+        ({"iss": "https://id.example.com"}, "another issuer"),
+        ({"nonce": "other"}, "another login"),
+        ({"state": "other"}, "started in another browser"),
+        ({"key": "new"}, "a key that the provider does not publish"),
+        ({"key": "new", "kid": "old"}, "signature of the ID token is wrong"),
+        ({"alg": "none"}, "only RS256 and ES256"),
+        ({"alg": "HS256"}, "only RS256 and ES256"),
+        ({"groups": ["guests"]}, "gives ann@example.com a role"),
+        ({"email": None}, "has no claim email"),
+        ({"email_verified": False}, "has not verified"),
+    ],
+)
+def test_a_wrong_login_is_refused_with_its_reason(issuer: Issuer, how: dict[str, Any], reason: str) -> None:
+    visitor, page = log_in(issuer, **how)
+    assert reason in page
+    assert visitor.get("/").headers["location"] == "/console/login"
+
+
+def test_rotated_keys_count_at_once(issuer: Issuer, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert log_in(issuer, "old")[1] == "/console/nodes"
+    monkeypatch.setattr(issuer, "published", ["new"])
+    assert log_in(issuer, "new")[1] == "/console/nodes"
+    assert "does not publish" in log_in(issuer, "old")[1]
+
+
+def test_what_a_person_does_has_their_name_and_logging_out_revokes_the_session(issuer: Issuer) -> None:
+    visitor, _ = log_in(issuer)
+    visitor.post("/console/do", {"action": "pause_queue", "queue": "q", "csrf": visitor.csrf()})
+    assert "ann@example.comqueue.pauseq" in visitor.text("/console/audit")
+    cookies = dict(visitor.cookies)
+    visitor.post("/console/logout", {"csrf": visitor.csrf()})
+    visitor.cookies = cookies
+    assert visitor.get("/").headers["location"] == "/console/login"
+
+
+def test_a_fifth_login_of_a_person_ends_the_first(issuer: Issuer) -> None:
+    visitors = [log_in(issuer, email="ben@example.com")[0] for _ in range(5)]
+    assert [visitor.get("/").status for visitor in visitors] == [303, 200, 200, 200, 200]

@@ -1,0 +1,87 @@
+//! The web console: pages that are rendered on the server from the answers of a cluster.
+//!
+//! ```text
+//! site     the routes, and the headers of every answer; all but the login needs a visit
+//! visit    a person who is logged in: asks the cluster with that person's token
+//! login    tokens and cookies; oidc logs in through an identity provider
+//! action   the forms that change something
+//! live     tells the script when a page is out of date
+//! pages    one file for each page
+//! layout, parts, time, chart    what pages share
+//! ```
+//!
+//! The console decides nothing: the cluster checks every request, as it does for any client. It is served by each node, and
+//! by `quorla console`. Both implement [`Entrance`].
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod action;
+mod chart;
+mod layout;
+mod live;
+mod login;
+mod oidc;
+mod pages;
+mod parts;
+mod site;
+mod time;
+mod visit;
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use axum::http::Extensions;
+use quorla_client::{ErrorBody, Reply, Request, TokenRole};
+
+pub use login::login_link;
+pub use oidc::OidcSettings;
+pub use site::router;
+
+/// Checks who may use the console.
+#[async_trait]
+pub trait Entrance: Send + Sync {
+    /// The cluster, for the holder of a token. `request` has what the server knows of the connection.
+    ///
+    /// # Errors
+    /// With `denied` if the token is not valid; with another code if that can't be decided now.
+    async fn enter(&self, token: &str, request: &Extensions) -> Result<Box<dyn Cluster>, ErrorBody>;
+}
+
+/// Answers the requests of one person.
+#[async_trait]
+pub trait Cluster: Send + Sync {
+    /// Asks the cluster.
+    ///
+    /// # Errors
+    /// What the cluster refuses, or why it does not answer.
+    async fn ask(&self, request: Request) -> Result<Reply, ErrorBody>;
+}
+
+/// Creates and revokes the tokens of people who log in through an identity provider.
+#[async_trait]
+pub trait Sessions: Send + Sync {
+    /// Returns a new token.
+    ///
+    /// # Errors
+    /// Why the cluster did not create one.
+    async fn open(&self, person: String, role: TokenRole, life: Duration) -> Result<String, ErrorBody>;
+
+    /// Revokes a token if `open` has created it.
+    ///
+    /// # Errors
+    /// Why the cluster did not revoke it.
+    async fn close(&self, token: &str) -> Result<(), ErrorBody>;
+}
+
+/// How a console is served.
+pub struct Settings {
+    /// The name of the cookie with the token. Browsers share cookies between the ports of a host.
+    pub cookie: String,
+    /// Whether browsers reach it over HTTPS.
+    pub is_https: bool,
+    /// Whether `quorla console` serves it. Its connection moves to another node by itself.
+    pub is_forwarded: bool,
+    /// Set on a node. Every node can end a session, also one that has no identity provider itself.
+    pub sessions: Option<Arc<dyn Sessions>>,
+    /// The identity provider, if there is one. It needs `sessions`.
+    pub oidc: Option<OidcSettings>,
+}

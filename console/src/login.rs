@@ -1,0 +1,106 @@
+//! Logging in and out. The cookie holds the token, so every node accepts it, and revoking the token ends the login.
+//!
+//! Scripts can't read the cookie, and the HTTP API ignores it.
+
+use axum::{
+    http::{StatusCode, header, request::Parts},
+    response::{IntoResponse as _, Redirect, Response},
+};
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use maud::html;
+use quorla_client::{ErrorBody, ErrorCode};
+use sha2::{Digest as _, Sha256};
+
+use crate::{
+    layout, oidc,
+    parts::{address, hidden},
+    site::{Fields, Site},
+    visit::Visit,
+};
+
+pub(crate) const PATH: &str = "/console/login";
+pub(crate) const LOGOUT: &str = "/console/logout";
+
+/// A link that logs in at the console with this URL. Browsers send no part after `#`, so the token is in no server's log.
+#[must_use]
+pub fn login_link(url: &str, token: &str) -> String {
+    format!("{url}{PATH}#token={token}")
+}
+
+/// Leads to the login, and from there back to a page. An invalid cookie is removed, because nodes limit wrong tokens.
+pub(crate) fn required(site: &Site, request: &Parts, back: &str) -> Response {
+    let login = if back == "/" { PATH.to_owned() } else { address(PATH, &[("back", back)]) };
+    let removal = cookie(request, &site.cookie).map(|_| [set_cookie(site, &site.cookie, "", Some(0))]);
+    (removal, Redirect::to(&login)).into_response()
+}
+
+pub(crate) fn page(site: &Site, fields: &Fields, problem: Option<&str>) -> Response {
+    let main = html! {
+        h1 { "Log in to Quorla" }
+        @if let Some(problem) = problem { p.lead.failed role="alert" { "That did not work: " (problem) "." } }
+        @if site.provider.is_some() {
+            p.lead {
+                a href=(address(oidc::BEGIN, &[("back", fields.back())])) { "Log in with your organisation's account" }
+            }
+        }
+        p.lead {
+            @if site.is_forwarded { "Open the link that " code { "quorla console" } " has printed." }
+            @else {
+                "Paste a token. An administrator creates one with " code { "quorla token create --role viewer" } "."
+            }
+        }
+        form.row id="login" method="post" action=(PATH) {
+            (hidden("back", fields.back()))
+            label for="token" { "Token" }
+            input.wide id="token" name="token" type="password" autocomplete="off" required autofocus;
+            button.main { "Log in" }
+        }
+        p { small { "Programs use the " a href="/docs" { "HTTP API" } "." } }
+    };
+    layout::bare(if problem.is_some() { StatusCode::FORBIDDEN } else { StatusCode::OK }, "Log in", &main)
+}
+
+pub(crate) async fn log_in(site: &Site, request: &Parts, form: &Fields) -> Result<Response, ErrorBody> {
+    // Copying often adds blanks and line breaks.
+    let token: String = form.text("token").unwrap_or_default().chars().filter(char::is_ascii_graphic).collect();
+    match site.entrance.enter(&token, &request.extensions).await {
+        Ok(_) => Ok(([set_cookie(site, &site.cookie, &token, None)], Redirect::to(form.back())).into_response()),
+        Err(error) if error.code == ErrorCode::Denied => Ok(page(site, form, Some(&error.message))),
+        Err(error) => Err(error),
+    }
+}
+
+pub(crate) async fn log_out(visit: &Visit) -> Response {
+    let site = &visit.site;
+    let closed = match &site.sessions {
+        Some(sessions) => sessions.close(&visit.token).await,
+        None => Ok(()),
+    };
+    let next = match closed {
+        Ok(()) => Redirect::to(PATH).into_response(),
+        Err(error) => {
+            let hint = "This browser is logged out, but the token of its session is valid until it expires.";
+            layout::refused(None, "/", &error.hint(hint))
+        }
+    };
+    ([set_cookie(site, &site.cookie, "", Some(0))], next).into_response()
+}
+
+/// Without a life in seconds, the cookie lasts until the browser is closed.
+pub(crate) fn set_cookie(site: &Site, name: &str, value: &str, life: Option<u64>) -> (header::HeaderName, String) {
+    let secure = if site.is_https { "; Secure" } else { "" };
+    let life = life.map_or_else(String::new, |seconds| format!("; Max-Age={seconds}"));
+    (header::SET_COOKIE, format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{life}"))
+}
+
+pub(crate) fn cookie<'r>(request: &'r Parts, name: &str) -> Option<&'r str> {
+    // Another program on the same host may have set a cookie that is not ASCII.
+    let lines =
+        request.headers.get_all(header::COOKIE).into_iter().filter_map(|line| str::from_utf8(line.as_bytes()).ok());
+    lines.flat_map(|line| line.split(';')).find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
+}
+
+/// A value for one purpose, from which the secret can't be computed.
+pub(crate) fn derived(purpose: &str, secret: &str) -> String {
+    URL_SAFE_NO_PAD.encode(Sha256::new().chain_update(purpose).chain_update(secret).finalize())
+}

@@ -1,0 +1,51 @@
+//! The pages for people who are logged in. Each opens with a sentence: what, in which state, and why.
+
+mod account;
+mod agents;
+mod audit;
+mod definitions;
+mod home;
+mod job;
+mod jobs;
+mod nodes;
+pub(crate) mod output;
+mod questions;
+mod queues;
+
+use axum::{
+    http::StatusCode,
+    response::{IntoResponse as _, Redirect, Response},
+};
+use quorla_client::{ErrorBody, ErrorCode};
+
+use crate::{action, parts::job_address, site::Fields, visit::Visit};
+
+pub(crate) async fn serve(visit: &Visit, path: &str, query: &Fields) -> Result<Response, ErrorBody> {
+    // Read first: what happens while the page is rendered then makes the script fetch it again.
+    let next_event = visit.next_event(None, 0).await?;
+    let page = match path {
+        "/" => home::page(visit).await?,
+        "/console/jobs" => match jobs::found(visit, query).await {
+            Some(job) => return Ok(Redirect::to(&job_address(job)).into_response()),
+            None => jobs::page(visit, query).await?,
+        },
+        "/console/job" => job::page(visit, query).await?,
+        "/console/questions" => questions::page(visit).await?,
+        "/console/agents" => agents::list(visit, query).await?,
+        "/console/agent" => agents::page(visit, query).await?,
+        "/console/queues" => queues::list(visit, query).await?,
+        "/console/queue" => queues::page(visit, query).await?,
+        "/console/definitions" => definitions::list(visit, query).await?,
+        "/console/definition" => definitions::page(visit, query).await?,
+        "/console/nodes" => nodes::page(visit).await?,
+        "/console/account" => account::page(visit),
+        audit::PATH => audit::page(visit, query).await?,
+        action::CONFIRM => action::confirm(visit, query).await?,
+        _ => return Err(not_found()),
+    };
+    Ok(page.respond(visit, StatusCode::OK, Some(next_event)))
+}
+
+pub(crate) fn not_found() -> ErrorBody {
+    ErrorBody::new(ErrorCode::NotFound, "the console has no such page")
+}

@@ -1,0 +1,218 @@
+//! The list of definitions with their next runs, and the page of one with its history.
+
+use maud::{Markup, html};
+use quorla_client::{
+    Cause, DefinitionHistory, DefinitionNote, DefinitionReply, DefinitionRequest, DefinitionSummary, DefinitionView,
+    ErrorBody, JobId, Noted, Reply, Request, RunSummary, Times, Trigger,
+    words::{shell_words, who},
+};
+
+use crate::{
+    action::Action,
+    layout::Page,
+    parts::{columns, definition_link, fact, job_address, next_page, paused, queue_link, sentence, state, text, took},
+    site::Fields,
+    time::{Clock, span},
+    visit::{READ, Visit, ask},
+};
+
+const ROWS_MAX: usize = 50;
+const DUE_TIMES: u32 = 5;
+const NOTES_MAX: usize = 10;
+
+pub(super) async fn list(visit: &Visit, query: &Fields) -> Result<Page, ErrorBody> {
+    let request = Request::Definition(DefinitionRequest::List { after: query.owned("after"), read: READ });
+    let mut definitions = ask!(visit, request, Reply::Definition(DefinitionReply::List(page)) => page.definitions);
+    let next = (definitions.len() > ROWS_MAX).then(|| definitions[ROWS_MAX - 1].name.clone());
+    definitions.truncate(ROWS_MAX);
+    let main = html! {
+        h1 { "Definitions" }
+        p.lead {
+            "Pipelines, schedules, webhooks and readers of events. " code {
+                "quorla apply FILE"
+            } " creates and changes them."
+        }
+        @if !definitions.is_empty() {
+            table.stack {
+                (columns(&["Definition", "Started", "Newest run", "#Next run"]))
+                tbody { @for definition in &definitions { (row(&visit.clock, definition)) } }
+            }
+        }
+        (next_page("Next definitions", "/console/definitions", &[], next.as_deref()))
+    };
+    Ok(Page::new("Definitions", "Definitions", main))
+}
+
+pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBody> {
+    let name: String = query.required("name")?;
+    let request = Request::Definition(DefinitionRequest::Info { name: name.clone(), version: None, read: READ });
+    let view = ask!(visit, request, Reply::Definition(DefinitionReply::Info(view)) => view);
+    let DefinitionHistory { mut runs, notes, .. } = history(visit, &name, query.optional("after")?).await?;
+    let next = (runs.len() > ROWS_MAX).then(|| runs[ROWS_MAX - 1].job.id.to_string());
+    runs.truncate(ROWS_MAX);
+    let (clock, summary, definition) = (&visit.clock, &view.summary, name.clone());
+    let main = html! {
+        h1 { (text(&name)) @if summary.paused.is_some() { " is " span.held { "paused" } } }
+        p.lead {
+            @if let Some(pause) = &summary.paused { (paused(clock, pause, "it")) " " }
+            "It is started " (trigger(summary.on.as_ref())) "."
+            @if let Some(due) = summary.next_due_ms { " Its next run is at " (clock.at(due)) "." }
+        }
+        @for warning in view.warnings.iter().filter(|_| summary.paused.is_none()) {
+            p.lead.held { (sentence(warning)) }
+        }
+        div.row id="actions" {
+            (Action::Run { definition: name.clone() }.button(visit, "Run now", summary.paused.is_none()))
+            @if summary.paused.is_some() { (Action::ResumeDefinition { definition }.button(visit, "Resume", true)) }
+            @else { (Action::PauseDefinition { definition }.button(visit, "Pause", false)) }
+        }
+        section id="runs" {
+            h2 { "Runs" }
+            @if runs.is_empty() { p { "There are none." } } @else { (run_table(clock, &runs)) }
+            (next_page("Older runs", "/console/definition", &[("name", &name)], next.as_deref()))
+        }
+        section id="steps" { h2 { "What it runs" } (programs(&view)) }
+    };
+    Ok(Page::new("Definitions", name, main).with_aside(aside(visit, &view, &notes).await?))
+}
+
+pub(super) async fn history(visit: &Visit, name: &str, before: Option<JobId>) -> Result<DefinitionHistory, ErrorBody> {
+    let request = Request::Definition(DefinitionRequest::History { name: name.to_owned(), before, read: READ });
+    Ok(ask!(visit, request, Reply::Definition(DefinitionReply::History(history)) => history))
+}
+
+/// What started a run.
+pub(super) fn cause(cause: &Cause) -> String {
+    match cause {
+        Cause::Manual => "by hand".to_owned(),
+        Cause::Schedule { .. } => "by its schedule".to_owned(),
+        Cause::Hook { event: Some(event), .. } => format!("by its webhook ({event})"),
+        Cause::Hook { .. } => "by its webhook".to_owned(),
+        Cause::Event(event) => format!("by the event {event}"),
+    }
+}
+
+fn trigger(on: Option<&Trigger>) -> Markup {
+    html! {
+        @match on {
+            None => "by hand",
+            Some(Trigger::Event(event)) => { "by the event " (text(event)) }
+            Some(Trigger::Hook(hook)) => { "by a " (hook.scheme.as_str()) " webhook" }
+            Some(Trigger::Schedule(schedule)) => {
+                @match &schedule.times {
+                    Times::Cron(line) => { "by the schedule " code { (line) } }
+                    Times::EveryMs(ms) => { "every " (span(*ms)) }
+                    Times::At(time) => { "once, at " (time) }
+                }
+                @if let Some(zone) = &schedule.timezone { " in " (zone) }
+            }
+        }
+    }
+}
+
+fn row(clock: &Clock, definition: &DefinitionSummary) -> Markup {
+    html! {
+        tr id={ "definition-" (definition.name) } {
+            th scope="row" {
+                (definition_link(&definition.name)) @if definition.paused.is_some() { " " span.held { "paused" } }
+            }
+            td { (trigger(definition.on.as_ref())) }
+            td data-label="Newest run" {
+                @if let Some(run) = &definition.last_run {
+                    a href=(job_address(run.id)) { (state(run)) } ", " (clock.at(run.submitted_ms))
+                }
+                @else { "–" }
+            }
+            td.n data-label="Next run" { @if let Some(due) = definition.next_due_ms { (clock.at(due)) } @else { "–" } }
+        }
+    }
+}
+
+fn run_table(clock: &Clock, runs: &[RunSummary]) -> Markup {
+    html! {
+        table.stack {
+            (columns(&["Run", "State", "Started", "#Took"]))
+            tbody {
+                @for run in runs {
+                    tr id=(run.job.id.to_string()) {
+                        th scope="row" { a href=(job_address(run.job.id)) { (clock.at(run.job.submitted_ms)) } }
+                        td.top { (state(&run.job)) }
+                        td { @if run.retry_of.is_some() { "as a retry" } @else { (text(&cause(&run.cause))) } }
+                        td.n data-label="Took" { (took(clock, &run.job)) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn programs(view: &DefinitionView) -> Markup {
+    let definition = &view.definition;
+    let whole = definition.steps.is_empty().then_some((&definition.name, &definition.job));
+    html! {
+        table.stack {
+            tbody {
+                @for (name, job) in whole.into_iter().chain(definition.steps.iter().map(|step| (&step.name, &step.job)))
+                {
+                    tr {
+                        th scope="row" { (name) }
+                        td {
+                            @if let Some(function) = &job.function { "the function " (text(&function.name)) }
+                            @else { code { (text(&shell_words(&job.command))) } }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+async fn aside(visit: &Visit, view: &DefinitionView, notes: &[DefinitionNote]) -> Result<Markup, ErrorBody> {
+    let clock = &visit.clock;
+    let request = DefinitionRequest::Next { name: view.summary.name.clone(), count: DUE_TIMES, read: READ };
+    let due = match view.summary.next_due_ms {
+        Some(_) => {
+            ask!(visit, Request::Definition(request), Reply::Definition(DefinitionReply::Next(due)) => due.times)
+        }
+        None => Vec::new(),
+    };
+    Ok(html! {
+        section id="facts" {
+            h2 { "This definition" }
+            dl {
+                (fact("Version", view.version))
+                (fact("Applied", html! { (clock.at(view.applied_ms)) " by " (text(&who(&view.applied_by))) }))
+                (fact("Queue", queue_link(&view.definition.job.queue)))
+            }
+        }
+        @if !due.is_empty() {
+            section id="due" {
+                h2 { "Next runs" }
+                dl {
+                    @for time in &due {
+                        dt { (clock.at(time.due_ms)) } dd { (time.remark.as_deref().unwrap_or("planned")) }
+                    }
+                }
+            }
+        }
+        @if !notes.is_empty() {
+            section id="notes" {
+                h2 { "History" }
+                dl { @for note in notes.iter().take(NOTES_MAX) { dt { (clock.at(note.at_ms)) } dd { (noted(note)) } } }
+            }
+        }
+    })
+}
+
+fn noted(note: &DefinitionNote) -> Markup {
+    html! {
+        @match note.what {
+            Noted::Applied { version, .. } => { "version " (version) " applied" }
+            Noted::Paused => "paused",
+            Noted::Resumed => "resumed",
+            Noted::Skipped { reason, .. } | Noted::Dropped(reason) => { "no run: " (reason.describe()) }
+        }
+        @if let Some(by) = &note.by { " by " (text(&who(by))) }
+        @if note.count > 1 { ", " (note.count) " times" }
+    }
+}

@@ -1,0 +1,152 @@
+//! The first page: what is stuck, why, since when, and what helps.
+
+use maud::{Markup, html};
+use quorla_client::{
+    ErrorBody, NodeRole, NodeView, OverviewReply, OverviewRequest, QueueView, QueuesQuery, Reply, Request, Stuck,
+    StuckGroup, StuckReason,
+};
+
+use super::{nodes, questions, queues};
+use crate::{
+    action::Action,
+    chart,
+    layout::Page,
+    parts::{address, columns, count, cut, fact, job_address, number, sentence, text},
+    visit::{READ, Visit, ask},
+};
+
+const QUESTIONS_SHOWN_MAX: usize = 5;
+
+pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
+    let overview = Request::Overview;
+    let stuck = ask!(visit, overview(OverviewRequest::Stuck(READ)), Reply::Overview(OverviewReply::Stuck(it)) => it);
+    let activity = OverviewRequest::Activity { by_queue: false };
+    let activity = ask!(visit, overview(activity), Reply::Overview(OverviewReply::Activity(it)) => it);
+    let (questions, open) = questions::forms(visit, QUESTIONS_SHOWN_MAX).await?;
+    let nodes = ask!(visit, Request::Nodes(READ), Reply::Nodes(nodes) => nodes);
+    let queues = all_queues(visit).await?;
+    let jobs: u64 = stuck.groups.iter().map(|group| group.jobs).sum();
+    let subject = match jobs {
+        0 => "Nothing is".to_owned(),
+        1 => "1 job is".to_owned(),
+        _ => format!("{} jobs are", number(jobs)),
+    };
+    let is_unused = queues.is_empty() && activity.all.iter().all(|minute| minute.submitted == 0);
+    let main = html! {
+        h1 { (subject) " " span.held[jobs > 0] { "stuck" } }
+        @if jobs > 0 { (table(visit, &stuck)) }
+        @else if stuck.more { p.lead { "But the cluster has too many definitions or jobs to look at all of them." } }
+        @else if is_unused {
+            p.lead { "No job was submitted in the last hour. Try " code { "quorla job run -- echo hi" } "." }
+        }
+        @else { p.lead { "No job is paused or lacks a node or worker, and no definition's newest run has failed." } }
+    };
+    let aside = html! {
+        @if open > 0 {
+            section id="questions" {
+                h2 { a href="/console/questions" { (count(open, "open question")) } }
+                (questions)
+            }
+        }
+        section id="hour" {
+            h2 { "Last hour" } (chart::ends(&visit.clock, &activity, &activity.all, "/console/jobs?state=failed"))
+        }
+        section id="cluster" { h2 { "Cluster" } (cluster(&nodes, &queues)) }
+    };
+    Ok(Page::new("Quorla", format!("{subject} stuck"), main).with_aside(aside))
+}
+
+fn table(visit: &Visit, stuck: &Stuck) -> Markup {
+    html! {
+        p.lead {
+            @match stuck.groups.len() {
+                1 => "There is 1 reason.",
+                reasons => { "There are " (reasons) " reasons, the oldest first." }
+            }
+            @if stuck.more { " There may be more than are shown." }
+        }
+        table.stack {
+            (columns(&["Job", "Why", "#Stuck for", "What helps"]))
+            tbody { @for group in &stuck.groups { (row(visit, group)) } }
+        }
+    }
+}
+
+fn row(visit: &Visit, group: &StuckGroup) -> Markup {
+    let link = match group.job {
+        Some(job) if group.jobs == 1 || (job.is_array() && group.reason != StuckReason::QueueIsPaused) => {
+            job_address(job)
+        }
+        _ => address("/console/jobs", &[("queue", &group.queue), ("state", "waiting")]),
+    };
+    html! {
+        tr id=[group.job.map(|job| format!("stuck-{job}"))] {
+            th scope="row" { a href=(link) { (group.what()) } }
+            td {
+                @if let Some(pause) = &group.paused {
+                    (text(&pause.who())) " " b.held { "paused" }
+                    @if group.reason == StuckReason::QueueIsPaused { " the queue" }
+                    @else if group.jobs > 1 { " the oldest of them" } @else { " it" }
+                    @if let Some(reason) = &pause.reason { ": “" (text(reason)) "”" } "."
+                } @else { (sentence(&group.why)) }
+            }
+            td.n.top { (visit.clock.since(group.since_ms)) }
+            td { (help(visit, group)) }
+        }
+    }
+}
+
+/// The button that helps, or whom to ask.
+fn help(visit: &Visit, group: &StuckGroup) -> Markup {
+    let name = group.name.as_deref().unwrap_or_default();
+    let (action, label) = match (group.reason, group.job) {
+        (StuckReason::QueueIsPaused, _) => {
+            (Action::ResumeQueue { queue: group.queue.clone() }, format!("Resume {}", group.queue))
+        }
+        (StuckReason::JobIsPaused, Some(job)) => (
+            Action::ResumeJob { job },
+            if group.jobs == 1 || job.is_array() { "Resume it" } else { "Resume the oldest" }.to_owned(),
+        ),
+        (StuckReason::RunFailed, Some(job)) => (
+            Action::Retry { job },
+            group.step.as_ref().map_or_else(|| "Retry".to_owned(), |step| format!("Retry from {step}")),
+        ),
+        (StuckReason::NoWorker, _) => {
+            return html! { "Start a " a href="/console/nodes#workers" { "worker" } " for " (text(name)) };
+        }
+        _ => return html! { "Provide a " a href="/console/nodes" { "node" } " that fits, or cancel it" },
+    };
+    html! {
+        @if action.is_permitted(visit) { (action.button(visit, &cut(&label, 30), false)) }
+        @else if let Some(pause) = &group.paused { "Ask " (text(&pause.who())) }
+        @else { "Ask an operator to retry it" }
+    }
+}
+
+fn cluster(nodes: &[NodeView], queues: &[QueueView]) -> Markup {
+    let working = || nodes.iter().filter(|node| node.role != NodeRole::Gone);
+    let used: u64 = working().map(|node| u64::from(node.slots_used)).sum();
+    let waiting: u64 = queues.iter().map(queues::waiting).sum();
+    let slots: u64 = working().map(|node| u64::from(node.slots_total)).sum();
+    html! {
+        dl {
+            (fact("Running", count(queues.iter().map(|queue| queue.running + queue.stopping).sum::<u64>(), "job")))
+            (fact("Waiting", count(waiting, "job")))
+            (fact("Slots in use", format!("{} of {}", number(used), number(slots))))
+            (fact("Nodes", nodes::summary(nodes)))
+        }
+    }
+}
+
+/// A cluster has at most four pages of queues.
+async fn all_queues(visit: &Visit) -> Result<Vec<QueueView>, ErrorBody> {
+    let (mut queues, mut after) = (Vec::new(), None);
+    loop {
+        let page = ask!(visit, Request::Queues(QueuesQuery { after, read: READ }), Reply::Queues(page) => page);
+        queues.extend(page.queues);
+        after = page.next;
+        if after.is_none() {
+            return Ok(queues);
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! The page of one job, run or array: how it stands and why, what helps, its steps, and its output.
+
+mod facts;
+mod steps;
+
+use maud::{Markup, html};
+use quorla_client::{
+    ErrorBody, JobExplanation, JobId, JobPhase, JobQuery, JobState, JobView, Reply, Request, RunStepState,
+};
+
+use super::{
+    output::{self, Output},
+    questions,
+};
+use crate::{
+    action::Action,
+    layout::Page,
+    parts::{block, columns, cut, job_link, paused, sentence, state_words, text},
+    site::Fields,
+    visit::{READ, Visit, ask},
+};
+
+use steps::Steps;
+
+const QUESTIONS_SHOWN_MAX: usize = 10;
+const NODES_SHOWN_MAX: usize = 20;
+
+pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBody> {
+    let explained = explain(visit, query.required("id")?).await?;
+    let job = &explained.job;
+    let steps = Steps::read(visit, job).await?;
+    // The step or task that has failed, or that runs, says more than the job around it.
+    let focus = match steps.focus(job) {
+        Some(row) => {
+            visit.jobs(row.job.iter().map(|job| job.id).collect()).await?.pop().map(|view| (row.title.as_str(), view))
+        }
+        None => None,
+    };
+    let writer = focus.as_ref().map_or(job, |(_, view)| view);
+    let output = Output::read(visit, writer, query).await?;
+    let asked = visit.jobs(steps.questions().take(QUESTIONS_SHOWN_MAX).collect()).await?;
+    let (words, class) = state_words(job.state, job.phase, job.paused.is_some());
+    let verb = match job.state {
+        JobState::Cancelled => " was ",
+        state if state.is_ended() => " ",
+        _ => " is ",
+    };
+    let name = job.id.of_task().map_or_else(|| job.name.clone(), |(_, index)| format!("Task {index} of {}", job.name));
+    let has_failed = matches!(job.state, JobState::Failed | JobState::DeadlineExceeded);
+    let last_error = if has_failed { output::last_error(visit, writer).await } else { None };
+    let main = html! {
+        h1 {
+            (text(&name)) (verb) span class=[(class != "dim").then_some(class)] { (words) }
+            @if let Some(ended) = job.ended_ms { " at " (visit.clock.at(ended)) }
+        }
+        p.lead id="why" {
+            @match &focus {
+                Some((title, view)) if has_failed => {
+                    "Its " (job_link(view.id, title)) " failed: "
+                    (text(view.reason.as_deref().unwrap_or("no reason is recorded"))) "."
+                }
+                _ if !asked.is_empty() && job.paused.is_none() => "It waits for an answer.",
+                _ => (why(visit, &explained)),
+            }
+            @if let Some(line) = &last_error { " It wrote: “" (text(line)) "”." }
+        }
+        div.row id="actions" { (actions(visit, &explained)) }
+        @if job.phase == Some(JobPhase::Asked) || !asked.is_empty() {
+            section id="questions" {
+                (questions::form(visit, job, job)) @for question in &asked { (questions::form(visit, question, job)) }
+            }
+        }
+        (rejections(&explained))
+        (steps.section(&visit.clock, job))
+        (values(job))
+        @if let Some(output) = &output {
+            (output.section(&html! { "Output" @if let Some((title, _)) = &focus { " of " (text(title)) } }))
+        }
+    };
+    Ok(Page::new("Jobs", format!("{name}{verb}{words}"), main).with_aside(facts::aside(visit, job).await?))
+}
+
+async fn explain(visit: &Visit, job: JobId) -> Result<JobExplanation, ErrorBody> {
+    Ok(ask!(visit, Request::Explain(JobQuery { job, read: READ }), Reply::Explained(explained) => *explained))
+}
+
+fn why(visit: &Visit, explained: &JobExplanation) -> Markup {
+    let (job, clock) = (&explained.job, &visit.clock);
+    let progress = job.attempts.last().and_then(|attempt| attempt.progress.as_ref());
+    let is_queued = job.state == JobState::Queued && job.phase.is_none();
+    html! {
+        @match (&job.paused, &explained.queue_paused) {
+            (Some(pause), _) => (paused(clock, pause, "it")),
+            (_, Some(pause)) if is_queued => (paused(clock, pause, &format!("its queue {}", job.queue))),
+            _ if job.phase == Some(JobPhase::Asked) => "It continues when it has an answer.",
+            _ => (sentence(&explained.why)),
+        }
+        @if let Some(until) = job.until_ms { " It waits until " (clock.at(until)) "." }
+        @if let Some(ahead) = explained.ahead.filter(|ahead| ahead.jobs > 0) {
+            " Jobs before it: " (ahead.to_string()) "."
+        }
+        @if let Some(progress) = progress.filter(|_| !job.state.is_ended()) {
+            " Progress: " @if let Some(permille) = progress.permille { (permille / 10) " % " } (text(&progress.message))
+        }
+    }
+}
+
+fn actions(visit: &Visit, explained: &JobExplanation) -> Markup {
+    let JobView { id, state, run_steps, .. } = &explained.job;
+    let (job, view) = (*id, &explained.job);
+    // A step is retried with the job that it belongs to, so that the later steps run, too.
+    let whole =
+        view.step_of.or(view.origin.as_ref().and_then(|origin| origin.run)).or(job.of_task().map(|(array, _)| array));
+    let failed_step = run_steps.iter().find(|step| step.state == RunStepState::Failed);
+    let retry = Action::Retry { job };
+    html! {
+        @if !state.is_ended() {
+            @if view.paused.is_some() && job.of_task().is_none() {
+                (Action::ResumeJob { job }.button(visit, "Resume", true))
+            }
+            @else if explained.queue_paused.is_some() {
+                @let label = format!("Resume {}", cut(&view.queue, 30));
+                (Action::ResumeQueue { queue: view.queue.clone() }.button(visit, &label, true))
+            }
+            @if view.paused.is_none() && job.of_task().is_none() && view.question.is_none() {
+                (Action::PauseJob { job }.button(visit, "Pause", false))
+            }
+            (Action::Cancel { job }.confirmed(visit, "Cancel"))
+        } @else if *state == JobState::Succeeded {
+        } @else if let Some(whole) = whole {
+            small { "To retry it, go to " (job_link(whole, "the job that it belongs to")) "." }
+        } @else if retry.is_permitted(visit) {
+            @let label = failed_step.map(|step| format!("Retry from {}", cut(&step.name, 30)));
+            (retry.button(visit, label.as_deref().unwrap_or("Retry"), true))
+            @if job.is_array() || !run_steps.is_empty() || view.steps > 0 { small { "What succeeded is kept." } }
+        } @else { small { "Ask an operator to retry it." } }
+    }
+}
+
+/// Why each node can't take the job.
+fn rejections(explained: &JobExplanation) -> Markup {
+    html! {
+        @if !explained.nodes.is_empty() {
+            section id="rejections" {
+                table.stack {
+                    @let place = if explained.job.function.is_some() { "Worker" } else { "Node" };
+                    (columns(&[place, "Why it can't take the job"]))
+                    tbody {
+                        @for node in explained.nodes.iter().take(NODES_SHOWN_MAX) {
+                            tr { th scope="row" { (text(&node.node)) } td { (text(&node.detail)) } }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn values(job: &JobView) -> Markup {
+    let question = job.question.as_deref().filter(|_| job.attempts_total == 0);
+    let details = question.and_then(|question| question.details.as_ref()).filter(|details| !details.is_empty());
+    let answer = question.and_then(|question| question.answer.as_ref());
+    let values = [
+        ("Details", details.map(|details| details.as_bytes())),
+        ("Answer", answer.map(String::as_bytes)),
+        ("Result", job.result.as_ref().map(|result| result.as_bytes())),
+    ];
+    html! {
+        @for (name, bytes) in values {
+            @if let Some(bytes) = bytes { section id=(name) { h2 { (name) } (block(name, bytes)) } }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! The margin of a job's page: facts, attempts, and the other runs of its definition.
+
+use maud::{Markup, html};
+use quorla_client::{
+    ErrorBody, ErrorCode, FunctionKey, JobView,
+    words::{shell_words, who},
+};
+
+use crate::{
+    pages::definitions,
+    parts::{agent_address, definition_link, fact, job_address, job_link, queue_link, state, text},
+    visit::Visit,
+};
+
+const RUNS_SHOWN_MAX: usize = 5;
+
+pub(super) async fn aside(visit: &Visit, job: &JobView) -> Result<Markup, ErrorBody> {
+    let clock = &visit.clock;
+    let runs = match job.origin.as_ref().filter(|origin| origin.run.is_none()) {
+        Some(origin) => match definitions::history(visit, &origin.definition, None).await {
+            // The definition was removed.
+            Err(error) if error.code == ErrorCode::NotFound => Vec::new(),
+            history => history?.runs,
+        },
+        None => Vec::new(),
+    };
+    let others: Vec<_> = runs.iter().filter(|run| run.job.id != job.id).take(RUNS_SHOWN_MAX).collect();
+    let retry = runs.iter().find(|run| run.job.id == job.id).and_then(|run| run.retried_by);
+    Ok(html! {
+        section id="facts" {
+            h2 { "This job" }
+            dl {
+                (facts(visit, job)) @if let Some(retry) = retry {
+                    (fact("Retried as", job_link(retry, &retry.short())))
+                }
+            }
+        }
+        @if !job.labels.is_empty() {
+            section id="labels" {
+                h2 { "Labels" } dl { @for (name, value) in &job.labels { dt { (text(name)) } dd { (text(value)) } } }
+            }
+        }
+        @if job.attempts_total > 1 {
+            section id="attempts" {
+                h2 { "Attempts" }
+                dl {
+                    @for attempt in job.attempts.iter().rev() {
+                        dt { (attempt.number) " at " (clock.at(attempt.assigned_ms)) }
+                        dd title=[&attempt.reason] {
+                            (attempt.outcome.as_str().replace('_', " ")) " on " (text(&attempt.node))
+                        }
+                    }
+                }
+            }
+        }
+        @if !others.is_empty() {
+            section id="runs" {
+                h2 { "Other runs" }
+                dl {
+                    @for run in others {
+                        dt { a href=(job_address(run.job.id)) { (clock.at(run.job.submitted_ms)) } }
+                        dd { (state(&run.job)) }
+                    }
+                }
+            }
+        }
+    })
+}
+
+fn facts(visit: &Visit, job: &JobView) -> Markup {
+    let whole =
+        job.step_of.or(job.id.of_task().map(|(array, _)| array)).or(job.origin.as_ref().and_then(|origin| origin.run));
+    let terms = job.terms.as_deref();
+    html! {
+        (fact("Id", html! { code title=(job.id.to_string()) { (job.id.short()) } }))
+        @if let Some(whole) = whole { (fact("Part of", job_link(whole, &whole.short()))) }
+        @if let Some(origin) = &job.origin {
+            (fact("Definition", definition_link(&origin.definition)))
+            (fact("Started", text(&definitions::cause(&origin.cause))))
+        }
+        @if let Some(function) = &job.function { (fact("Function", text(&function.name))) }
+        @else if !job.command.is_empty() && job.question.is_none() {
+            (fact("Command", html! { code { (text(&shell_words(&job.command))) } }))
+        }
+        dt { "Submitted" }
+        dd { (visit.clock.at(job.submitted_ms)) @if let Some(by) = &job.submitted_by { " by " (text(&who(by))) } }
+        @if job.ended_ms.is_some() {
+            (fact("Took", visit.clock.took(job.started_ms.or(Some(job.submitted_ms)), job.ended_ms)))
+        }
+        (fact("Queue", queue_link(&job.queue)))
+        @if let Some(node) = &job.node { (fact(if job.function.is_some() { "Worker" } else { "Node" }, text(node))) }
+        @if let Some(key) = terms.and_then(|terms| terms.key.as_ref()) {
+            dt { "Key" }
+            dd {
+                @if let Some(function) = &job.function {
+                    @let of = FunctionKey { queue: job.queue.clone(), function: function.name.clone(), key: key.clone() };
+                    a href=(agent_address(&of)) { (key) }
+                } @else { (text(key)) }
+            }
+        }
+        @for after in terms.iter().flat_map(|terms| &terms.after) {
+            (fact("After", job_link(after.job, &after.job.short())))
+        }
+        @if let Some(first) = job.retry_of { (fact("Retry of", job_link(first, &first.short()))) }
+    }
+}

@@ -1,0 +1,111 @@
+//! The nodes of the cluster, and the workers that are connected to them.
+
+use maud::{Markup, html};
+use quorla_client::{ErrorBody, NodeDisk, NodeRole, NodeView, Reply, Request, WorkerView, words::who};
+
+use crate::{
+    action::Action,
+    layout::Page,
+    parts::{address, columns, count, number, text},
+    visit::{READ, Visit, ask},
+};
+
+const WORKERS_SHOWN_MAX: usize = 200;
+
+pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
+    let nodes = ask!(visit, Request::Nodes(READ), Reply::Nodes(nodes) => nodes);
+    let workers = ask!(visit, Request::Workers(READ), Reply::Workers(workers) => workers);
+    let up = nodes.iter().filter(|node| is_up(node)).count();
+    let main = html! {
+        h1 { (up) " of " (count(nodes.len(), "node")) @if up == 1 { " is" } @else { " are" } " up" }
+        p.lead {
+            @if let Some(leader) = nodes.iter().find(|node| node.role == NodeRole::Leader) {
+                (text(&leader.name)) " is the leader. "
+            }
+            "A node that is drained gets no new jobs, and finishes those that it has."
+        }
+        table.stack id="nodes" {
+            (columns(&["Node", "State", "Role", "Version", "#Slots in use", ""]))
+            tbody { @for node in &nodes { (row(visit, node)) } }
+        }
+        section id="workers" {
+            h2 { (count(workers.len(), "worker")) }
+            @if workers.is_empty() { p { "A worker is a program of yours that offers functions. None is connected." } }
+            @else { (worker_table(visit, &workers)) }
+        }
+    };
+    Ok(Page::new("Nodes", "Nodes", main))
+}
+
+/// `3 up, 1 draining, 1 down`.
+pub(super) fn summary(nodes: &[NodeView]) -> Markup {
+    let up = nodes.iter().filter(|node| is_up(node)).count();
+    let draining = nodes.iter().filter(|node| is_up(node) && node.draining).count();
+    html! {
+        a href="/console/nodes" { (up) " up" }
+        @if draining > 0 { ", " span.held { (draining) " draining" } }
+        @if up < nodes.len() { ", " span.failed { (nodes.len() - up) " down" } }
+    }
+}
+
+fn is_up(node: &NodeView) -> bool {
+    node.role != NodeRole::Gone && node.reachable
+}
+
+fn row(visit: &Visit, node: &NodeView) -> Markup {
+    let name = node.name.clone();
+    html! {
+        tr id={ "node-" (node.name) } {
+            th scope="row" { a href=(address("/console/jobs", &[("node", &node.name)])) { (node.name) } }
+            td.top {
+                @if node.role == NodeRole::Gone { span.failed { "down" } }
+                @else if !node.reachable { span.failed { "not answering" } }
+                @else if let Some(drain) = &node.drain {
+                    span.held { "draining" } " for " (visit.clock.since(drain.since_ms))
+                    @if let Some(by) = &drain.by { ", by " (text(&who(by))) }
+                    @if let Some(reason) = &drain.reason { ": “" (text(reason)) "”" }
+                }
+                @else if node.disk != NodeDisk::Fine { span.held { "disk nearly full" } }
+                @else { span.dim { "up" } }
+            }
+            td data-label="Role" {
+                @match node.role {
+                    NodeRole::Gone => "–", NodeRole::Worker => "without ledger", role => (role.to_string())
+                }
+            }
+            td data-label="Version" { (text(node.version.as_deref().unwrap_or("–"))) }
+            td.n data-label="Slots in use" { (number(node.slots_used)) " of " (number(node.slots_total)) }
+            td.n {
+                @if node.drain.is_some() {
+                    (Action::Undrain { node: name }.button(visit, &format!("Undrain {}", node.name), false))
+                }
+                @else { (Action::Drain { node: name }.button(visit, &format!("Drain {}", node.name), false)) }
+            }
+        }
+    }
+}
+
+fn worker_table(visit: &Visit, workers: &[WorkerView]) -> Markup {
+    html! {
+        table.stack {
+            (columns(&["Worker", "Functions", "Node", "#Calls", "#Connected for"]))
+            tbody {
+                @for worker in workers.iter().take(WORKERS_SHOWN_MAX) {
+                    tr id={ "worker-" (worker.name) } {
+                        th scope="row" { (text(&worker.name)) @if worker.closing { " " span.held { "stopping" } } }
+                        td {
+                            @let names = worker.functions.iter().map(|function| function.name.as_str());
+                            (text(&names.collect::<Vec<_>>().join(", ")))
+                        }
+                        td data-label="Node" { (text(&worker.node)) }
+                        td.n data-label="Calls" { (number(worker.running)) " of " (number(worker.slots)) }
+                        td.n.top { (visit.clock.since(worker.since_ms)) }
+                    }
+                }
+            }
+        }
+        @if workers.len() > WORKERS_SHOWN_MAX {
+            p { small { "The first " (WORKERS_SHOWN_MAX) " are shown; " code { "quorla worker list" } " shows all." } }
+        }
+    }
+}

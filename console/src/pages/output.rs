@@ -1,0 +1,235 @@
+//! The output of a job: its end in a page, which the script extends, and all of it as a text file.
+
+use std::{fmt, str::FromStr, sync::Arc, time::Duration};
+
+use axum::{
+    body::Body,
+    http::header,
+    response::{IntoResponse as _, Response},
+};
+use maud::{Markup, html};
+use quorla_client::plain::Plain;
+use quorla_client::{
+    ErrorBody, FollowQuery, GapReason, JobId, JobView, LogsQuery, OutputPage, OutputPiece, OutputPlace, OutputStream,
+    Reply, Request,
+};
+
+use crate::{
+    parts::{BLOCK_BYTES_MAX, address, text as user_text},
+    site::Fields,
+    visit::{READ, Visit, ask},
+};
+
+pub(crate) const TEXT: &str = "/console/output.txt";
+/// Pages that one request reads to find the end; each has up to 1 MiB. The script continues from there.
+const PAGES_MAX: usize = 16;
+/// A node that has the output may be down. The rest of the page does not wait longer for it.
+const READ_MAX: Duration = Duration::from_secs(3);
+
+/// How much of a job's output a page has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shown {
+    job: JobId,
+    /// The attempt that it begins with.
+    first: u32,
+    next: OutputPlace,
+}
+
+/// Output for a page.
+pub(super) struct Output {
+    shown: Shown,
+    /// Whether the page has what came before.
+    appends: bool,
+    /// Whether more may follow.
+    grows: bool,
+    parts: Vec<(Kind, Vec<u8>)>,
+    is_cut: bool,
+    problem: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Stream(OutputStream),
+    /// Words of the console about the output.
+    Remark,
+}
+
+impl Shown {
+    /// The next page; waits this long if there is none yet.
+    pub(crate) async fn follow(self, visit: &Visit, timeout_ms: u64) -> Result<OutputPage, ErrorBody> {
+        let query = FollowQuery {
+            job: self.job,
+            from: self.next,
+            attempt: None,
+            stream: None,
+            since_ms: 0,
+            timeout_ms,
+            read: READ,
+        };
+        Ok(ask!(visit, Request::Follow(query), Reply::Output(page) => page))
+    }
+}
+
+impl Output {
+    /// Reads the output of the latest attempt, with that of the attempts which it continues. `None` without an attempt.
+    pub(super) async fn read(visit: &Visit, job: &JobView, query: &Fields) -> Result<Option<Self>, ErrorBody> {
+        let Some(first) = job.attempts.iter().rev().find(|attempt| !attempt.resumes).or(job.attempts.first()) else {
+            return Ok(None);
+        };
+        let start = Shown { job: job.id, first: first.number, next: OutputPlace::of_attempt(first.number) };
+        let known =
+            query.optional::<Shown>("shown")?.filter(|shown| (shown.job, shown.first) == (start.job, start.first));
+        let shown = known.unwrap_or(start);
+        let mut output =
+            Self { shown, appends: known.is_some(), grows: true, parts: Vec::new(), is_cut: false, problem: None };
+        let reading = async {
+            for _ in 0..PAGES_MAX {
+                if !output.add(&output.shown.follow(visit, 0).await?) {
+                    return Ok(true);
+                }
+            }
+            Ok::<_, ErrorBody>(false)
+        };
+        output.problem = match tokio::time::timeout(READ_MAX, reading).await {
+            Ok(Ok(true)) => None,
+            Ok(Ok(false)) => Some("later output is still to be loaded".to_owned()),
+            Ok(Err(error)) => Some(error.message),
+            Err(_) => Some("the node with the output is slow, or does not answer".to_owned()),
+        };
+        Ok(Some(output))
+    }
+
+    /// Returns whether there is more to read now.
+    fn add(&mut self, page: &OutputPage) -> bool {
+        for piece in &page.pieces {
+            match piece {
+                OutputPiece::Record(record) if page.result != Some(record.place()) => {
+                    if page.restarts.contains(&record.place()) {
+                        self.push(Kind::Remark, b"\n[a step restarted; ignore its output above]\n");
+                    }
+                    self.push(Kind::Stream(record.stream), record.bytes.as_bytes());
+                }
+                OutputPiece::Gap(gap) => self.push(Kind::Remark, missing(gap.reason).as_bytes()),
+                OutputPiece::Record(_) | OutputPiece::AttemptEnded { .. } => {}
+            }
+        }
+        self.keep_end();
+        (self.shown.next, self.grows) = (page.next, page.ended.is_none());
+        self.grows && !page.caught_up
+    }
+
+    /// Records of one stream are joined, because a character can span two of them.
+    fn push(&mut self, kind: Kind, bytes: &[u8]) {
+        match self.parts.last_mut() {
+            Some((last, joined)) if *last == kind => joined.extend_from_slice(bytes),
+            _ => self.parts.push((kind, bytes.to_vec())),
+        }
+    }
+
+    fn keep_end(&mut self) {
+        let mut excess = self.parts.iter().map(|(_, bytes)| bytes.len()).sum::<usize>().saturating_sub(BLOCK_BYTES_MAX);
+        self.is_cut |= excess > 0;
+        self.parts.retain_mut(|(_, bytes)| {
+            excess -= bytes.drain(..excess.min(bytes.len())).len();
+            !bytes.is_empty()
+        });
+    }
+
+    pub(super) fn section(&self, heading: &Markup) -> Markup {
+        let Shown { job, first, .. } = self.shown;
+        html! {
+            section id="output" {
+                h2 id="output-heading" { (heading) }
+                pre.output id={ "output-" (job.to_string()) "-" (first) } tabindex="0" role="region"
+                    aria-labelledby="output-heading"
+                    data-shown=(self.shown.to_string()) data-appends[self.appends] data-grows[self.grows] {
+                    @if self.is_cut { span.dim { "\n[earlier output is in the text file]\n" } }
+                    @for (kind, bytes) in &self.parts {
+                        span.failed[*kind == Kind::Stream(OutputStream::Stderr)].dim[*kind == Kind::Remark] {
+                            (readable(bytes))
+                        }
+                    }
+                }
+                p {
+                    @if let Some(problem) = &self.problem {
+                        span.held { "This is not the end: " (user_text(problem)) ". " }
+                    }
+                    small {
+                        "Red lines came on standard error. "
+                        a href=(address(TEXT, &[("id", &job.to_string())])) { "All output as text" }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The last line that a command wrote to standard error. It often says why the job failed.
+pub(super) async fn last_error(visit: &Visit, job: &JobView) -> Option<String> {
+    // The reason of a failed call has its message already.
+    let query = job.function.is_none().then_some(LogsQuery { job: job.id, attempt: None, read: READ })?;
+    let Ok(Reply::Logs(logs)) = visit.cluster.ask(Request::Logs(query)).await else { return None };
+    readable(logs.stderr.bytes.as_bytes()).lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned)
+}
+
+/// All output of all attempts, up to now. It is sent page by page.
+pub(crate) async fn text(visit: Visit, query: &Fields) -> Result<Response, ErrorBody> {
+    let job = visit.job(query.required("id")?).await?.id;
+    let visit = Arc::new(visit);
+    let start = Shown { job, first: 1, next: OutputPlace::START };
+    let pages = futures::stream::try_unfold(Some(start), move |shown| {
+        let visit = Arc::clone(&visit);
+        async move {
+            let Some(shown) = shown else { return Ok(None) };
+            let page = shown.follow(&visit, 0).await.map_err(|error| std::io::Error::other(error.message))?;
+            let mut bytes = Vec::new();
+            for piece in &page.pieces {
+                match piece {
+                    OutputPiece::Record(record) => bytes.extend_from_slice(record.bytes.as_bytes()),
+                    OutputPiece::Gap(gap) => bytes.extend(missing(gap.reason).bytes()),
+                    OutputPiece::AttemptEnded { .. } => {}
+                }
+            }
+            let has_more = page.ended.is_none() && !page.caught_up;
+            Ok::<_, std::io::Error>(Some((bytes, has_more.then_some(Shown { next: page.next, ..shown }))))
+        }
+    });
+    Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], Body::from_stream(pages)).into_response())
+}
+
+fn missing(reason: GapReason) -> String {
+    format!("\n[output is missing ({})]\n", reason.describe())
+}
+
+fn readable(bytes: &[u8]) -> String {
+    Plain::default().text(bytes)
+}
+
+impl fmt::Display for Shown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}.{}.{}", self.job, self.first, self.next.attempt, self.next.sequence)
+    }
+}
+
+impl FromStr for Shown {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let [job, first, attempt, sequence] = text.split('.').collect::<Vec<_>>()[..] else { return Err(()) };
+        let next = OutputPlace { attempt: attempt.parse().map_err(drop)?, sequence: sequence.parse().map_err(drop)? };
+        Ok(Self { job: job.parse().map_err(drop)?, first: first.parse().map_err(drop)?, next })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_place_is_read_as_it_is_written() {
+        let job = JobId::array_from_parts(1, 7).task_at(13);
+        let shown = Shown { job, first: 2, next: OutputPlace { attempt: 3, sequence: 40 } };
+        assert_eq!(shown.to_string().parse(), Ok(shown));
+        assert_eq!("1.2".parse::<Shown>(), Err(()));
+    }
+}

@@ -1,0 +1,175 @@
+//! The routes of the console. Only the login and the two static files are open; everything else needs a [`Visit`].
+
+use std::{collections::HashMap, sync::Arc};
+
+use axum::{
+    Router,
+    body::Body,
+    extract::{Request, State},
+    http::{HeaderName, HeaderValue, Method, StatusCode, header, request::Parts},
+    response::{IntoResponse as _, Redirect, Response},
+    routing::any,
+};
+use quorla_client::{ErrorBody, ErrorCode};
+
+use crate::{
+    Entrance, Sessions, Settings, action, layout, live, login,
+    oidc::{self, Provider},
+    pages,
+    visit::Visit,
+};
+
+pub(crate) const STYLE: &str = "/console/style.css";
+pub(crate) const SCRIPT: &str = "/console/live.js";
+/// A form has at most an answer or a token, and a few names.
+const FORM_BYTES_MAX: usize = 64 << 10;
+
+/// The headers of every response. No script or style is inline, so text that was not escaped by mistake could not run.
+const HEADERS: [(HeaderName, &str); 4] = [
+    (
+        header::CONTENT_SECURITY_POLICY,
+        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; \
+         form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
+    ),
+    (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    (header::REFERRER_POLICY, "same-origin"),
+    (header::CACHE_CONTROL, "no-store"),
+];
+
+/// What all requests share.
+pub(crate) struct Site {
+    pub(crate) entrance: Box<dyn Entrance>,
+    /// The name of the cookie with the token.
+    pub(crate) cookie: String,
+    pub(crate) is_https: bool,
+    pub(crate) is_forwarded: bool,
+    pub(crate) sessions: Option<Arc<dyn Sessions>>,
+    pub(crate) provider: Option<Provider>,
+}
+
+/// The fields of a query or a form. Empty ones count as missing.
+pub(crate) struct Fields(HashMap<String, String>);
+
+/// Serves the console at `/` and below `/console/`.
+pub fn router(entrance: impl Entrance + 'static, settings: Settings) -> Router {
+    let Settings { cookie, is_https, is_forwarded, sessions, oidc } = settings;
+    // Browsers accept a cookie with this prefix only from the host itself, over HTTPS.
+    let cookie = if is_https { format!("__Host-{cookie}") } else { cookie };
+    let provider = oidc.zip(sessions.clone()).map(|(settings, sessions)| Provider::new(settings, sessions));
+    let site = Site { entrance: Box::new(entrance), cookie, is_https, is_forwarded, sessions, provider };
+    Router::new().route("/", any(serve)).route("/console/{*page}", any(serve)).with_state(Arc::new(site))
+}
+
+async fn serve(State(site): State<Arc<Site>>, request: Request) -> Response {
+    let (request, body) = request.into_parts();
+    let answer = match request.method {
+        Method::GET | Method::HEAD => Box::pin(read(&site, &request)).await,
+        Method::POST => Box::pin(change(&site, &request, body)).await,
+        _ => Ok((StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, "GET, HEAD, POST")]).into_response()),
+    };
+    let mut response = answer.unwrap_or_else(|error| layout::refused(None, "/", &error));
+    response.headers_mut().extend(HEADERS.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    response
+}
+
+async fn read(site: &Arc<Site>, request: &Parts) -> Result<Response, ErrorBody> {
+    let query = Fields::parse(request.uri.query().unwrap_or_default().as_bytes());
+    let file = |kind, text: &'static str| Ok(([(header::CONTENT_TYPE, kind)], text).into_response());
+    match (request.uri.path(), &site.provider) {
+        (STYLE, _) => file("text/css; charset=utf-8", include_str!("../assets/style.css")),
+        (SCRIPT, _) => file("text/javascript; charset=utf-8", include_str!("../assets/live.js")),
+        (login::PATH, _) => Ok(login::page(site, &query, None)),
+        (oidc::BEGIN, Some(provider)) => provider.begin(site, &query).await,
+        (oidc::CALLBACK, Some(provider)) => provider.finish(site, request, &query).await,
+        (path, _) => {
+            let Some(visit) = Visit::begin(site, request).await? else {
+                return Ok(login::required(
+                    site,
+                    request,
+                    request.uri.path_and_query().map_or("/", |here| here.as_str()),
+                ));
+            };
+            let answer = match path {
+                live::CHANGES => live::changes(&visit, &query).await,
+                live::OTHERS => live::others(&visit).await,
+                pages::output::TEXT => return pages::output::text(visit, &query).await,
+                _ => pages::serve(&visit, path, &query).await,
+            };
+            Ok(answer.unwrap_or_else(|error| layout::refused(Some(&visit), "/", &error)))
+        }
+    }
+}
+
+async fn change(site: &Arc<Site>, request: &Parts, body: Body) -> Result<Response, ErrorBody> {
+    // Browsers say whether a form is from another site. This also protects the login, which has no CSRF field.
+    if request.headers.get("sec-fetch-site").is_some_and(|from| from != "same-origin" && from != "none") {
+        return Err(ErrorBody::new(ErrorCode::Denied, "this form was sent by another site"));
+    }
+    let too_large = |_| ErrorBody::new(ErrorCode::LimitExceeded, format!("a form may have {FORM_BYTES_MAX} bytes"));
+    let body = axum::body::to_bytes(body, FORM_BYTES_MAX).await.map_err(too_large)?;
+    let form = Fields::parse(&body);
+    if request.uri.path() == login::PATH {
+        return login::log_in(site, request, &form).await;
+    }
+    let Some(visit) = Visit::begin(site, request).await? else {
+        return Ok(login::required(site, request, form.back()));
+    };
+    let answer = match request.uri.path() {
+        _ if !visit.has_sent(&form) => {
+            Err(ErrorBody::new(ErrorCode::Denied, "this form is not from your current login")
+                .hint("Load the page again, and repeat what you did."))
+        }
+        login::LOGOUT => Ok(login::log_out(&visit).await),
+        action::PATH => action::perform(&visit, &body, &form).await.map(|next| Redirect::to(&next).into_response()),
+        _ => Err(pages::not_found()),
+    };
+    Ok(answer.unwrap_or_else(|error| layout::refused(Some(&visit), form.back(), &error)))
+}
+
+impl Fields {
+    pub(crate) fn parse(encoded: &[u8]) -> Self {
+        Self(url::form_urlencoded::parse(encoded).into_owned().filter(|(_, value)| !value.is_empty()).collect())
+    }
+
+    pub(crate) fn text(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
+    pub(crate) fn owned(&self, name: &str) -> Option<String> {
+        self.0.get(name).cloned()
+    }
+
+    pub(crate) fn optional<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, ErrorBody> {
+        let invalid = |_| ErrorBody::new(ErrorCode::InvalidRequest, format!("`{name}` in this address is not valid"));
+        self.text(name).map(|text| text.parse().map_err(invalid)).transpose()
+    }
+
+    pub(crate) fn required<T: std::str::FromStr>(&self, name: &str) -> Result<T, ErrorBody> {
+        let missing = || ErrorBody::new(ErrorCode::InvalidRequest, format!("`{name}` is missing in this address"));
+        self.optional(name)?.ok_or_else(missing)
+    }
+
+    /// The page to show next. It is always one of the console, so that a link can't lead through it to another site.
+    pub(crate) fn back(&self) -> &str {
+        let is_page = |path: &&str| path.starts_with("/console/") && path.bytes().all(|byte| byte.is_ascii_graphic());
+        self.text("back").filter(is_page).unwrap_or("/")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Fields;
+
+    #[test]
+    fn the_next_page_is_always_one_of_the_console() {
+        for (form, expected) in [
+            ("back=%2Fconsole%2Fjobs%3Fqueue%3Da", "/console/jobs?queue=a"),
+            ("back=https://example.com/console/", "/"),
+            ("back=//example.com", "/"),
+            ("back=/console/%0d%0aSet-Cookie:+a", "/"),
+            ("", "/"),
+        ] {
+            assert_eq!(Fields::parse(form.as_bytes()).back(), expected);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Finds the jobs that wait for a person: open questions, paused jobs, and lines that no node or worker could take.
+//!
+//! No cost here grows with the number of queued jobs.
+
+use std::collections::BTreeMap;
+
+use crate::{
+    hot::queue::Head,
+    ids::{JobId, NodeId},
+    ledger::Ledger,
+    place::Candidate,
+    reply::Rejection,
+    spec::Demand,
+};
+
+/// Paused jobs that are looked at to find one of each queue.
+const PAUSED_LOOKS_MAX: usize = 10_000;
+/// Nodes or workers whose reasons are given for a line.
+const REJECTIONS_MAX: usize = 64;
+
+/// Queued jobs with the same queue and demand that fit on no node or worker, even when it is idle.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnplaceableLine<'l> {
+    /// The first job or array.
+    pub job: JobId,
+    /// How many there are, with each task that may start.
+    pub jobs: u64,
+    /// Their queue.
+    pub queue: &'l str,
+    /// What they need.
+    pub demand: &'l Demand,
+    /// Why each node, or each worker that offers their function, rejects them; at most 64.
+    pub rejections: Vec<(NodeId, Rejection)>,
+}
+
+impl Ledger {
+    /// Questions without an answer, the oldest first. Jobs that sleep are not among them.
+    pub fn open_questions(&self) -> impl ExactSizeIterator<Item = JobId> {
+        self.hot.questions.iter().copied()
+    }
+
+    /// For each queue with paused jobs or arrays that would otherwise be queued, the oldest of them.
+    #[must_use]
+    pub fn oldest_paused(&self) -> BTreeMap<&str, JobId> {
+        let arrays = self.hot.arrays.iter().filter(|array| array.progress.paused.is_some());
+        let paused = self.hot.paused.iter().copied().take(PAUSED_LOOKS_MAX).chain(arrays.map(|array| array.record.id));
+        let mut oldest = BTreeMap::<&str, JobId>::new();
+        for (queue, job) in paused.filter_map(|job| Some((self.queue_of(job)?, job))) {
+            oldest.entry(queue).and_modify(|known| *known = job.min(*known)).or_insert(job);
+        }
+        oldest
+    }
+
+    /// The lines that can't be placed, the most urgent first. Lines of queues that are paused or at their limit are left out.
+    pub fn unplaceable_lines(&self) -> impl Iterator<Item = UnplaceableLine<'_>> {
+        let places = || self.hot.nodes.iter().map(Candidate::of);
+        let heads = self.hot.queue.heads().filter(move |head| !places().any(|place| place.could_take(head.demand)));
+        heads.map(move |head| {
+            let asked = places().filter(|place| place.is_for(head.demand) && head.demand.is_offered(place.labels));
+            UnplaceableLine {
+                job: head.job(),
+                jobs: self.jobs_in(&head),
+                queue: head.queue,
+                demand: head.demand,
+                rejections: asked
+                    .take(REJECTIONS_MAX)
+                    .filter_map(|place| Some((place.record.id, place.reject(&head.wish())?)))
+                    .collect(),
+            }
+        })
+    }
+
+    fn jobs_in(&self, head: &Head<'_>) -> u64 {
+        let arrays = self.hot.arrays.iter().filter(|array| head.line.get(&array.rank) == Some(&array.record.id));
+        let further_tasks: u64 = arrays.map(|array| u64::from(array.ready(self.hot.defect).saturating_sub(1))).sum();
+        u64::try_from(head.line.len()).expect("a length fits 64 bits") + further_tasks
+    }
+}

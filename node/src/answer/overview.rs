@@ -1,0 +1,57 @@
+//! Sums up the cluster for people: what is stuck, which questions are open, and the last hour.
+
+pub(super) mod activity;
+pub(super) mod stuck;
+
+use quorla_client::{
+    ErrorBody, OpenQuestions, OverviewReply, OverviewRequest, ReadLevel, Reply, Request, Stuck,
+    limits::QUESTIONS_LISTED_MAX,
+};
+
+use crate::{
+    answer::Dispatch,
+    http::{
+        asked::{Asked, ask},
+        output::Found,
+        problem::Problem,
+        route::{Answer, GET, Route},
+    },
+};
+
+impl Dispatch {
+    pub(super) async fn answer_overview(&self, request: OverviewRequest) -> Result<(u64, Reply), ErrorBody> {
+        let level = match request {
+            OverviewRequest::Stuck(level) | OverviewRequest::Questions(level) => level,
+            OverviewRequest::Activity { .. } => ReadLevel::Stale,
+        };
+        let reading = self.read(request.operation().attempt, level).await?;
+        let applied_index = reading.applied_index();
+        let reply = self.look(move |dispatch| match request {
+            OverviewRequest::Stuck(ReadLevel::Stale) => dispatch.recent_stuck(&reading).map(OverviewReply::Stuck),
+            OverviewRequest::Stuck(_) => dispatch.stuck(&reading).map(OverviewReply::Stuck),
+            OverviewRequest::Questions(_) => Ok(OverviewReply::Questions(dispatch.open_questions())),
+            OverviewRequest::Activity { by_queue } => {
+                dispatch.hour.show(&reading, dispatch.consensus.ledger_time(), by_queue).map(OverviewReply::Activity)
+            }
+        });
+        Ok((applied_index, Reply::Overview(reply.await?)))
+    }
+
+    fn open_questions(&self) -> OpenQuestions {
+        self.consensus.inspect(|ledger| OpenQuestions {
+            oldest: ledger.open_questions().take(QUESTIONS_LISTED_MAX).collect(),
+            count: u64::try_from(ledger.open_questions().len()).expect("a length fits 64 bits"),
+        })
+    }
+}
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![Route::new(GET, "/v1/stuck", "list_stuck", "List the jobs that are stuck, grouped by reason", list_stuck)]
+}
+
+async fn list_stuck(asked: Asked, (): ()) -> Answer<Found<Stuck>> {
+    match ask!(asked, Request::Overview(OverviewRequest::Stuck(ReadLevel::Linearizable)), Reply::Overview) {
+        OverviewReply::Stuck(stuck) => Ok(Found(stuck)),
+        _ => Err(Problem::unexpected()),
+    }
+}

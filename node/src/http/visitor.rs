@@ -1,0 +1,126 @@
+//! Lets the console ask the cluster for people in a browser, with the same checks and limits as the HTTP API.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::Extensions;
+use quorla_client::{CreateToken, ErrorBody, ErrorCode, Reply, Request, RevokeToken, Token, TokenLimits, TokenRole};
+use quorla_ledger::{ids::Principal, limits::TOKENS_MAX};
+
+use super::asked::{Asked, Gateway};
+use super::entry;
+use crate::clock::millis;
+use crate::endpoint::{ClientPeer, Shown};
+use crate::front::Caller;
+use crate::identity::KeyId;
+
+/// Digits of a token's digest in the name of a session.
+const NAME_DIGITS: usize = 12;
+const SESSION_PREFIX: &str = "login-";
+/// The token of a session is only for a browser, so it names no CA.
+const NO_AUTHORITY: [u8; 32] = [0; 32];
+/// A further login of a person ends the oldest one.
+const SESSIONS_OF_ONE_MAX: usize = 4;
+/// Sessions must leave room for other tokens.
+const SESSIONS_MAX: usize = TOKENS_MAX * 3 / 4;
+
+/// The way from the console to the cluster, on this node.
+#[derive(Clone)]
+pub struct ConsoleGate {
+    gateway: Gateway,
+    node: Caller,
+}
+
+/// A person whose token was accepted.
+pub struct Visitor(Asked);
+
+impl ConsoleGate {
+    /// The node with this key and name creates and revokes the tokens of sessions.
+    pub(crate) fn new(gateway: Gateway, key: KeyId, name: String) -> Self {
+        let peer = ClientPeer { principal: key, name, role: TokenRole::Admin, shown: Shown::Member };
+        Self { gateway, node: Caller { principal: Principal(key.0), peer: Arc::new(peer), is_relayed: false } }
+    }
+
+    /// Checks the token of an HTTP request with these extensions.
+    ///
+    /// # Errors
+    /// With `denied` if the token is not valid; with another code if that can't be decided now.
+    pub async fn enter(&self, token: &Token, request: &Extensions) -> Result<Visitor, ErrorBody> {
+        let asked = entry::let_in(self.gateway.clone(), token, entry::address_of(request)).await;
+        asked.map(Visitor).map_err(super::problem::Problem::into_refusal)
+    }
+
+    /// Creates a token for a person whom an identity provider has named.
+    ///
+    /// # Errors
+    /// With `denied` on a node without the ledger, which may not create tokens; or why the cluster did not do it.
+    pub async fn open_session(&self, person: String, role: TokenRole, life: Duration) -> Result<Token, ErrorBody> {
+        let Reply::Tokens(mut sessions) = self.ask(Request::Tokens).await? else {
+            return Err(ErrorBody::new(ErrorCode::Internal, "log in: the cluster did not list its tokens"));
+        };
+        sessions.retain(|token| token.name.starts_with(SESSION_PREFIX));
+        sessions.sort_by_key(|token| Reverse(token.since_ms));
+        let own = sessions.iter().filter(|token| token.person.as_ref() == Some(&person));
+        let replaced: Vec<String> = own.skip(SESSIONS_OF_ONE_MAX - 1).map(|token| token.name.clone()).collect();
+        if sessions.len() - replaced.len() >= SESSIONS_MAX {
+            let message = format!("log in: the cluster has {SESSIONS_MAX} sessions, which is the most");
+            return Err(
+                ErrorBody::new(ErrorCode::Overloaded, message).hint("A shorter oidc.session frees them sooner.")
+            );
+        }
+        for name in replaced {
+            self.revoke(name).await?;
+        }
+        let token = Token::draw(false, NO_AUTHORITY, Vec::new(), None);
+        let create = CreateToken {
+            id: KeyId(token.id()).to_string(),
+            name: Some(session_name(&token)),
+            role,
+            life_ms: Some(millis(life)),
+            replaces: false,
+            person: Some(person),
+            limits: TokenLimits::default(),
+        };
+        self.ask(Request::CreateToken(create)).await.map(|_| token)
+    }
+
+    /// Revokes a token that [`Self::open_session`] created. Other tokens stay valid, because people use them elsewhere.
+    ///
+    /// # Errors
+    /// As [`Self::open_session`].
+    pub async fn close_session(&self, token: &Token) -> Result<(), ErrorBody> {
+        if token.authority == NO_AUTHORITY { self.revoke(session_name(token)).await } else { Ok(()) }
+    }
+
+    async fn revoke(&self, name: String) -> Result<(), ErrorBody> {
+        match self.ask(Request::RevokeToken(RevokeToken { name })).await {
+            Err(error) if error.code != ErrorCode::NotFound => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    async fn ask(&self, request: Request) -> Result<Reply, ErrorBody> {
+        self.gateway.parts.front.ask(&self.node, request).await.map_err(|error| match error.code {
+            ErrorCode::Denied => {
+                ErrorBody::new(ErrorCode::Denied, "only a node that holds the ledger can begin or end a session")
+                    .hint("Use the console of such a node.")
+            }
+            _ => error,
+        })
+    }
+}
+
+impl Visitor {
+    /// Asks the cluster, as the holder of the token.
+    ///
+    /// # Errors
+    /// What the cluster refuses, or why it does not answer.
+    pub async fn ask(&self, request: Request) -> Result<Reply, ErrorBody> {
+        self.0.answer(request).await
+    }
+}
+
+fn session_name(token: &Token) -> String {
+    format!("{SESSION_PREFIX}{}", &KeyId(token.id()).to_string()[..NAME_DIGITS])
+}

@@ -13,6 +13,7 @@ mod settings;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod text;
 mod tree;
 mod trigger;
 mod write;
@@ -27,6 +28,7 @@ use quorla_client::limits::{APPLY_IN_FLIGHT_MAX, IDEMPOTENCY_KEY_BYTES_MAX, SHOR
 use quorla_client::{Client, Definition, DefinitionApplied, Error, Trigger};
 use serde_json::{Value, json};
 
+pub(crate) use text::FILES;
 pub(crate) use write::as_toml;
 
 use crate::exit::Exit;

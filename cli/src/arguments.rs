@@ -22,6 +22,7 @@ use crate::job::question::Ask;
 use crate::job::step::Step;
 use crate::job::{JobCommand, span_ms};
 use crate::login::Login;
+use crate::mcp::Mcp;
 use crate::node::NodeCommand;
 use crate::output::Form;
 use crate::profile::ProfileCommand;
@@ -117,6 +118,9 @@ pub(crate) enum Command {
     /// Open the web console of a cluster through a local port
     #[command(after_help = crate::console::EXAMPLES)]
     Console(Console),
+    /// Offer the cluster to an AI assistant: an MCP server on standard input and output
+    #[command(after_help = crate::mcp::EXAMPLES)]
+    Mcp(Mcp),
     /// Create, inspect and upgrade a cluster; manage its members and certificates
     #[command(subcommand)]
     Cluster(ClusterCommand),

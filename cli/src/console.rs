@@ -35,7 +35,8 @@ struct Local {
     digest: [u8; 32],
 }
 
-struct Forwarded(Client);
+/// Asks over the profile's own connection.
+pub(crate) struct Forwarded(pub(crate) Client);
 
 pub(crate) async fn run(arguments: &Console, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let mut stop = Stop::or_hangup()?;

@@ -37,6 +37,7 @@ mod job;
 mod latencies;
 pub mod local;
 mod login;
+mod mcp;
 mod meant;
 mod node;
 mod output;
@@ -162,6 +163,7 @@ fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
         Command::Schedule(command) => on_runtime(session.settling(schedule::run(command, &session, output))),
         Command::Top => on_runtime(session.settling(top::run(&session, output))),
         Command::Console(arguments) => on_runtime(session.settling(console::run(&arguments, &session, output))),
+        Command::Mcp(arguments) => on_runtime(session.settling(mcp::run(&arguments, &session))),
         Command::Profile(command) => profile::run(command, &session, output),
         Command::Array(command) => on_runtime(session.settling(array::run(command, &session, output))),
         Command::Node(NodeCommand::Start(start)) => start.run(),

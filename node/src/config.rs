@@ -23,6 +23,7 @@ use crate::identity::KeyFiles;
 pub use keys::{KEYS, Key};
 pub use notify::NotifyConfig;
 pub use problem::{Origin, Problem, ProblemCode, Problems};
+pub use validate::mcp::{McpApproval, McpConfig};
 pub use validate::oidc::OidcConfig;
 
 /// Where configuration comes from, weakest first: file, environment, flags.
@@ -80,6 +81,8 @@ pub struct Config {
     pub notify: NotifyConfig,
     /// `[oidc]`
     pub oidc: OidcConfig,
+    /// `[mcp]`
+    pub mcp: McpConfig,
     /// `[metrics]`
     pub metrics: MetricsConfig,
     /// `[log]`

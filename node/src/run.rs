@@ -55,7 +55,7 @@ const GROUP: GroupId = GroupId(0);
 pub struct StartOptions {
     /// How the node runs its warden.
     pub warden: WardenCommand,
-    /// Makes the pages of the console, which the HTTP port serves beside the API.
+    /// Makes the routes of the console and of MCP, which the HTTP port serves beside the API.
     pub console: fn(&Config, ConsoleGate) -> axum::Router,
 }
 

@@ -51,6 +51,12 @@ const LAYERS: &[Layer] = &[
         may_not_reach: &["rocksdb", "openraft", "ractor", "quorla-ledger"],
     },
     Layer {
+        name: "quorla-mcp",
+        sees: &["quorla-client", "quorla-console"],
+        may_not_name: &["quinn", "bincode"],
+        may_not_reach: &["rocksdb", "openraft", "ractor", "quorla-ledger"],
+    },
+    Layer {
         name: "quorla-node",
         sees: &["quorla-api", "quorla-ledger", "quorla-consensus", "quorla-actors", "quorla-client"],
         may_not_name: &["rocksdb", "openraft", "bincode"],
@@ -58,7 +64,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "quorla-cli",
-        sees: &["quorla-client", "quorla-console", "quorla-node", "quorla-actors"],
+        sees: &["quorla-client", "quorla-console", "quorla-mcp", "quorla-node", "quorla-actors"],
         may_not_name: &["quinn", "rocksdb", "openraft", "bincode"],
         may_not_reach: &[],
     },

@@ -11,7 +11,8 @@ use quorla_node::{
     http::{ConsoleGate, Visitor},
 };
 
-struct Gate(ConsoleGate);
+/// Checks tokens as the HTTP API of the node does.
+pub(crate) struct Gate(pub(crate) ConsoleGate);
 
 struct Entered(Visitor);
 

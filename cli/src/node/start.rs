@@ -110,7 +110,12 @@ async fn serve(mut config: Config, join: Option<Token>, is_local: bool) -> Resul
         }
         config.cluster.seeds.extend(token.addresses);
     }
-    let options = StartOptions { warden: WardenCommand::this_program(), console: crate::console::on_node::routes };
+    let options = StartOptions {
+        warden: WardenCommand::this_program(),
+        console: |config, gate| {
+            crate::console::on_node::routes(config, gate.clone()).merge(crate::mcp::routes(config, gate))
+        },
+    };
     let mut node = tokio::select! {
         started = Node::start(config, options) => started.map_err(fault)?,
         () = stop.asked() => return Ok(Exit::INTERRUPTED),

@@ -99,6 +99,8 @@ pub const KEYS: &[Key] = &[
     key("oidc.clients", "[]", "the values that give the role client"),
     key("oidc.viewers", "[]", "the values that give the role viewer"),
     key("oidc.session", "12h", "how long a login lasts"),
+    key("mcp.approval", "none", "the tools at /mcp that need a person's approval"),
+    key("mcp.origins", "[]", "the values of the header Origin that /mcp accepts"),
     key("metrics.path", "/metrics", "the HTTP path of the Prometheus metrics"),
     key("log.format", "text", "the form of log lines: text or json"),
     key("log.filter", "info", "which log lines are written"),

@@ -124,6 +124,8 @@ impl Config {
             ("http.max_body", size(http.body_bytes_max)),
             ("notify.hosts", json!(self.notify.hosts)),
             ("notify.secret", json!(self.notify.secret)),
+            ("mcp.approval", json!(self.mcp.approval.as_str())),
+            ("mcp.origins", json!(self.mcp.origins)),
             ("metrics.path", json!(self.metrics.path)),
             ("log.format", json!(format)),
             ("log.filter", json!(log.filter)),

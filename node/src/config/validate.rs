@@ -1,6 +1,7 @@
 //! Turns a draft into a [`Config`]: types, ranges, and what must hold between values. Collects every problem.
 
 mod http;
+pub(super) mod mcp;
 pub(super) mod oidc;
 mod storage;
 
@@ -47,6 +48,7 @@ pub(super) fn build(draft: &Draft, problems: &mut Problems) -> Config {
         backup: reader.backup(),
         notify: reader.notify(),
         oidc: reader.oidc(),
+        mcp: reader.mcp(),
         metrics: reader.metrics(),
         log: reader.log(),
         node,

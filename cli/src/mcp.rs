@@ -1,0 +1,74 @@
+//! `quorla mcp`, and `/mcp` on a node: connects the MCP server to a cluster and to the reader of definition files.
+
+use std::sync::Arc;
+
+use axum::Router;
+use clap::{Args, ValueEnum};
+use quorla_mcp::{Approval, Endpoint, Settings};
+use quorla_node::{
+    config::{Config, McpApproval},
+    http::ConsoleGate,
+};
+
+use crate::{
+    apply::FILES,
+    console::{Forwarded, on_node::Gate},
+    exit::Exit,
+    fault::Fault,
+    session::Session,
+    stop::Stop,
+};
+
+pub(crate) const EXAMPLES: &str = "Examples:\n  quorla mcp\n  quorla mcp --read-only\n  \
+    quorla --profile prod mcp --approval destructive\n\n\
+    Register this command as an MCP server in your assistant, which starts it. The assistant may do what your profile \
+    may; QUORLA_TOKEN gives it a token of its own. Each node also serves MCP at /mcp of its HTTP port. See docs/MCP.md.";
+
+#[derive(Debug, Args)]
+pub(crate) struct Mcp {
+    /// Refuse all changes, even if the profile allows them
+    #[arg(long)]
+    read_only: bool,
+    /// Tools that need a person's approval
+    #[arg(long, value_enum, default_value = "none", value_name = "TOOLS")]
+    approval: ApprovalName,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum ApprovalName {
+    /// No tool
+    None,
+    /// answer, cancel, pause and apply
+    Destructive,
+    /// Also run and retry
+    Changes,
+}
+
+pub(crate) async fn run(arguments: &Mcp, session: &Session) -> Result<Exit, Fault> {
+    let approval = match arguments.approval {
+        ApprovalName::None => Approval::None,
+        ApprovalName::Destructive => Approval::Destructive,
+        ApprovalName::Changes => Approval::Changes,
+    };
+    let settings = Settings { is_read_only: arguments.read_only, approval, files: FILES };
+    let cluster = Arc::new(Forwarded(session.connect().await?.client));
+    let mut stop = Stop::or_hangup()?;
+    tokio::select! {
+        served = quorla_mcp::serve(cluster, settings, tokio::io::stdin(), tokio::io::stdout()) => {
+            served.map_err(|error| Fault::other("talk to the assistant", error))?;
+        }
+        () = stop.asked() => {}
+    }
+    Ok(Exit::OK)
+}
+
+/// The route `/mcp` of a node.
+pub(crate) fn routes(config: &Config, gate: ConsoleGate) -> Router {
+    let approval = match config.mcp.approval {
+        McpApproval::None => Approval::None,
+        McpApproval::Destructive => Approval::Destructive,
+        McpApproval::Changes => Approval::Changes,
+    };
+    let endpoint = Endpoint { origins: config.mcp.origins.clone(), body_bytes_max: config.http.body_bytes_max };
+    quorla_mcp::router(Gate(gate), Settings { is_read_only: false, approval, files: FILES }, endpoint)
+}

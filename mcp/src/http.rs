@@ -1,0 +1,189 @@
+//! The Streamable HTTP transport at `/mcp`. A node keeps no session, so a client can send each request to another node.
+//!
+//! The one exception is an approval in the previous revision: its response must reach the node that waits for it.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::extract::State;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header, request::Parts};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::post;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use futures::stream::{self, StreamExt as _};
+use quorla_client::ErrorCode;
+use quorla_console::{Cluster, Entrance};
+use serde_json::Value;
+
+use crate::Settings;
+use crate::message::{
+    CURRENT, Client, Failure, HEADER_MISMATCH, INVALID_REQUEST, METHOD_NOT_FOUND, MISSING_CAPABILITY, Message,
+    PREVIOUS, Request,
+};
+use crate::server::Server;
+
+const VERSION_HEADER: &str = "mcp-protocol-version";
+const SESSION_HEADER: &str = "mcp-session-id";
+/// Clients of the previous revision name their capabilities only once. Those with forms get a session id with this
+/// prefix, which they repeat in each request, so that no node has to remember them.
+const FORMS_PREFIX: &str = "forms-";
+
+/// How the HTTP endpoint is served.
+pub struct Endpoint {
+    /// The values of the header `Origin` that are accepted. Requests without that header always are.
+    pub origins: Vec<String>,
+    /// The largest request.
+    pub body_bytes_max: u64,
+}
+
+struct Site {
+    entrance: Box<dyn Entrance>,
+    endpoint: Endpoint,
+    server: Arc<Server>,
+}
+
+/// Why a request is refused before its message is read.
+struct Refusal(StatusCode, String);
+
+/// Serves MCP at `/mcp`.
+pub fn router(entrance: impl Entrance + 'static, settings: Settings, endpoint: Endpoint) -> Router {
+    let site = Site { entrance: Box::new(entrance), endpoint, server: Server::new(settings) };
+    Router::new().route("/mcp", post(serve)).with_state(Arc::new(site))
+}
+
+async fn serve(State(site): State<Arc<Site>>, request: axum::extract::Request) -> Response {
+    let (parts, body) = request.into_parts();
+    let mut response = site.answer(&parts, body).await.unwrap_or_else(Refusal::response);
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response
+}
+
+impl Site {
+    async fn answer(&self, parts: &Parts, body: Body) -> Result<Response, Refusal> {
+        let cluster = self.admit(parts).await?;
+        let bytes_max = self.endpoint.body_bytes_max;
+        let body = to_bytes(body, usize::try_from(bytes_max).unwrap_or(usize::MAX)).await.map_err(|_| {
+            Refusal(StatusCode::PAYLOAD_TOO_LARGE, format!("the body is incomplete, or has over {bytes_max} bytes"))
+        })?;
+        match Message::parse(&body) {
+            Ok(Message::Request(request)) => Ok(self.exchange(cluster.into(), &parts.headers, request).await),
+            Ok(Message::Notification { .. }) => Ok(StatusCode::ACCEPTED.into_response()),
+            Ok(Message::Response { id, result }) => match self.server.waiting.deliver(&id, result) {
+                true => Ok(StatusCode::ACCEPTED.into_response()),
+                false => {
+                    Err(Refusal(StatusCode::BAD_REQUEST, "no call waits for this response at this node".to_owned()))
+                }
+            },
+            Err(response) => Ok(json(StatusCode::BAD_REQUEST, &response)),
+        }
+    }
+
+    async fn admit(&self, parts: &Parts) -> Result<Box<dyn Cluster>, Refusal> {
+        // A comparison with `Host` would not do: after DNS rebinding, both headers name the attacker's site.
+        let is_listed = |origin: &HeaderValue| {
+            self.endpoint.origins.iter().any(|listed| listed.as_bytes().eq_ignore_ascii_case(origin.as_bytes()))
+        };
+        if !parts.headers.get_all(header::ORIGIN).iter().all(is_listed) {
+            return Err(Refusal(StatusCode::FORBIDDEN, "the Origin of the request is not in mcp.origins".to_owned()));
+        }
+        let bearer = text(&parts.headers, "authorization").and_then(|value| value.split_once(' '));
+        let Some((_, token)) = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) else {
+            let message = "the request has no token; send Authorization: Bearer quorla-token_...";
+            return Err(Refusal(StatusCode::UNAUTHORIZED, message.to_owned()));
+        };
+        self.entrance.enter(token, &parts.extensions).await.map_err(|error| match error.code {
+            ErrorCode::Denied => Refusal(StatusCode::UNAUTHORIZED, error.message),
+            _ => Refusal(StatusCode::SERVICE_UNAVAILABLE, error.message),
+        })
+    }
+
+    async fn exchange(&self, cluster: Arc<dyn Cluster>, headers: &HeaderMap, request: Request) -> Response {
+        let client = match client(headers, &request) {
+            Ok(client) => client,
+            Err(failure) => return json(StatusCode::BAD_REQUEST, &failure.response(&request.id)),
+        };
+        let needs_session = request.method == "initialize" && client.has_forms;
+        let mut messages = self.server.messages(cluster, client, request);
+        let first = messages.next().await.expect("every request gets a response");
+        if first.get("method").is_some() {
+            let events = stream::iter([first]).chain(messages);
+            let events = events.map(|message| Ok::<_, Infallible>(format!("event: message\ndata: {message}\n\n")));
+            return ([(header::CONTENT_TYPE, "text/event-stream")], Body::from_stream(events)).into_response();
+        }
+        let status = match first["error"]["code"].as_i64().filter(|_| client.is_current) {
+            Some(METHOD_NOT_FOUND) => StatusCode::NOT_FOUND,
+            Some(MISSING_CAPABILITY) => StatusCode::BAD_REQUEST,
+            _ => StatusCode::OK,
+        };
+        let mut response = json(status, &first);
+        if needs_session {
+            let id = format!("{FORMS_PREFIX}{:032x}", rand::random::<u128>());
+            response.headers_mut().insert(SESSION_HEADER, id.try_into().expect("the id is ASCII"));
+        }
+        response
+    }
+}
+
+/// Checks that the headers say the same as the body, because a proxy may decide by the headers alone.
+fn client(headers: &HeaderMap, request: &Request) -> Result<Client, Failure> {
+    let mismatch =
+        |name: &str| Failure::new(HEADER_MISMATCH, format!("the header {name} is missing, or differs from the body"));
+    let version = text(headers, VERSION_HEADER);
+    let initialized = match version {
+        _ if request.method == "initialize" => None,
+        None => return Err(mismatch(VERSION_HEADER)),
+        _ if request.version().is_some_and(|named| Some(named) != version) => return Err(mismatch(VERSION_HEADER)),
+        Some(CURRENT) => None,
+        Some(PREVIOUS) => {
+            Some(Client::previous(text(headers, SESSION_HEADER).is_some_and(|id| id.starts_with(FORMS_PREFIX))))
+        }
+        Some(other) => return Err(Failure::unsupported(other)),
+    };
+    let client = request.client(initialized)?;
+    if client.is_current {
+        if text(headers, "mcp-method") != Some(request.method.as_str()) {
+            return Err(mismatch("mcp-method"));
+        }
+        let name = match request.method.as_str() {
+            "tools/call" => request.params["name"].as_str(),
+            method if method.starts_with("tasks/") => request.params["taskId"].as_str(),
+            _ => None,
+        };
+        if name.is_some() && text(headers, "mcp-name").and_then(decoded).as_deref() != name {
+            return Err(mismatch("mcp-name"));
+        }
+    }
+    Ok(client)
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+/// A value that is not plain ASCII comes as `=?base64?...?=`.
+fn decoded(value: &str) -> Option<String> {
+    match value.strip_prefix("=?base64?").and_then(|rest| rest.strip_suffix("?=")) {
+        Some(encoded) => String::from_utf8(STANDARD.decode(encoded).ok()?).ok(),
+        None => Some(value.to_owned()),
+    }
+}
+
+fn json(status: StatusCode, message: &Value) -> Response {
+    (status, [(header::CONTENT_TYPE, "application/json")], message.to_string()).into_response()
+}
+
+impl Refusal {
+    fn response(self) -> Response {
+        let Self(status, message) = self;
+        let mut response = json(status, &Failure::new(INVALID_REQUEST, message).without_id());
+        let (name, value) = match status {
+            StatusCode::UNAUTHORIZED => (header::WWW_AUTHENTICATE, "Bearer realm=\"quorla\""),
+            StatusCode::SERVICE_UNAVAILABLE => (header::RETRY_AFTER, "1"),
+            _ => return response,
+        };
+        response.headers_mut().insert(name, HeaderValue::from_static(value));
+        response
+    }
+}

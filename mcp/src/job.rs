@@ -1,0 +1,139 @@
+//! What several tools need to know of a job: its end, its open questions, and the last of its output.
+
+use std::time::Duration;
+
+use quorla_client::plain::Plain;
+use quorla_client::{
+    ErrorBody, JobId, JobPhase, JobState, JobView, LogsQuery, Reply, Request, StepReply, StepRequest, StepsQuery, Tail,
+    Wait,
+};
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use crate::caller::{Caller, READ, unexpected};
+use crate::data::Report;
+
+/// How often a wait looks for questions. The end of a job is seen at once.
+const ROUND: Duration = Duration::from_secs(1);
+/// Pages of steps that are searched for questions, and how many questions are shown.
+const STEP_PAGES_MAX: usize = 16;
+pub(crate) const QUESTIONS_MAX: usize = 20;
+/// The end of each stream in the result of a job.
+const TAIL_BYTES_MAX: usize = 4 << 10;
+
+/// A job, and the questions that it waits for.
+pub(crate) struct Progress {
+    pub(crate) job: JobView,
+    pub(crate) questions: Vec<JobView>,
+}
+
+impl Progress {
+    /// Waits until the job has ended or asks a question, at most this long.
+    pub(crate) async fn awaited(caller: &Caller, job: JobId, seconds: u64) -> Result<Self, ErrorBody> {
+        let until = Instant::now() + Duration::from_secs(seconds);
+        let mut job = caller.job(job).await?;
+        loop {
+            let questions = open_questions(caller, &job).await?;
+            let left = until.saturating_duration_since(Instant::now());
+            if job.state.is_ended() || !questions.is_empty() || left.is_zero() {
+                return Ok(Self { job, questions });
+            }
+            let timeout_ms = u64::try_from(left.min(ROUND).as_millis()).expect("a round is short") + 1;
+            let wait = Request::Wait(Wait { job: job.id, timeout_ms, read: READ });
+            let Reply::Waited(waited) = caller.ask(wait).await? else { return Err(unexpected()) };
+            job = *waited;
+        }
+    }
+
+    pub(crate) fn sentence(&self) -> String {
+        let JobView { id, state, .. } = &self.job;
+        match (state.is_ended(), self.questions.is_empty()) {
+            (true, _) => format!("Job {id} has ended: {state}."),
+            (false, true) => format!("Job {id} has not ended: {state}."),
+            (false, false) => format!("Job {id} waits for an answer to a question."),
+        }
+    }
+
+    pub(crate) fn questions(&self) -> Value {
+        self.questions.iter().map(question).collect()
+    }
+
+    /// The result of `run`, `retry` and their tasks. A job that has ended without success is an error.
+    pub(crate) async fn report(&self, caller: &Caller) -> Report {
+        let job = &self.job;
+        let attempt = job.attempts.last();
+        let mut data = json!({
+            "id": job.id, "name": job.name, "state": job.state, "reason": job.reason, "node": job.node,
+            "exit_code": attempt.and_then(|attempt| attempt.exit_code), "tasks": job.tasks, "result": job.result,
+            "steps": run_steps(job), "questions": self.questions(),
+        });
+        if !job.state.is_ended() {
+            return Report::new(format!("{} Follow it with explain or output.", self.sentence()), data);
+        }
+        if attempt.is_some() && job.result.is_none() {
+            data["output"] = tails(caller, job.id).await.unwrap_or_else(|error| json!({"missing": error.message}));
+        }
+        Report { sentence: self.sentence(), data, is_error: job.state != JobState::Succeeded }
+    }
+}
+
+/// A job that is a question.
+pub(crate) fn question(job: &JobView) -> Value {
+    let mut data = job.question.as_ref().map_or_else(|| json!({}), |question| json!(question));
+    data["id"] = json!(job.id);
+    data["text"] = job.question_text().into();
+    data["asked_by"] = json!(job.step_of);
+    data
+}
+
+/// The steps of a run of a definition.
+pub(crate) fn run_steps(job: &JobView) -> Value {
+    let steps = job.run_steps.iter().map(|step| {
+        json!({"name": step.name, "state": step.state, "reason": step.reason, "id": step.job.as_ref().map(|job| job.id)})
+    });
+    steps.collect()
+}
+
+/// The end of both streams of the latest attempt.
+pub(crate) async fn tails(caller: &Caller, job: JobId) -> Result<Value, ErrorBody> {
+    let Reply::Logs(logs) = caller.ask(Request::Logs(LogsQuery { job, attempt: None, read: READ })).await? else {
+        return Err(unexpected());
+    };
+    let mut data = json!({});
+    for (name, Tail { bytes, bytes_omitted }) in [("stdout", logs.stdout), ("stderr", logs.stderr)] {
+        let text = Plain::default().text(bytes.as_bytes());
+        let start = text.ceil_char_boundary(text.len().saturating_sub(TAIL_BYTES_MAX));
+        data[name] = text[start..].into();
+        if start > 0 || bytes_omitted > 0 {
+            data[format!("{name}_is_cut")] = true.into();
+        }
+    }
+    Ok(data)
+}
+
+/// The job itself if it is an open question, or else those among its steps and their steps.
+pub(crate) async fn open_questions(caller: &Caller, job: &JobView) -> Result<Vec<JobView>, ErrorBody> {
+    if job.phase == Some(JobPhase::Asked) {
+        return Ok(vec![job.clone()]);
+    }
+    let mut questions = Vec::new();
+    if job.state.is_ended() || (job.steps == 0 && job.run_steps.is_empty()) {
+        return Ok(questions);
+    }
+    let mut unread = vec![StepsQuery { job: job.id, from: 0, read: READ }];
+    for _ in 0..STEP_PAGES_MAX {
+        let Some(query) = unread.pop() else { break };
+        let Reply::Step(StepReply::List(page)) = caller.ask(Request::Step(StepRequest::List(query))).await? else {
+            return Err(unexpected());
+        };
+        unread.extend(page.next.map(|from| StepsQuery { from, ..query }));
+        for step in page.steps.iter().map(|step| &step.job) {
+            if step.phase == Some(JobPhase::Asked) && questions.len() < QUESTIONS_MAX {
+                questions.push(caller.job(step.id).await?);
+            } else if step.phase == Some(JobPhase::Waiting) {
+                unread.push(StepsQuery { job: step.id, from: 0, read: READ });
+            }
+        }
+    }
+    Ok(questions)
+}

@@ -1,0 +1,71 @@
+//! The server for AI assistants: offers a cluster as tools of the Model Context Protocol (MCP).
+//!
+//! ```text
+//! stdio, http   the two transports
+//! message       JSON-RPC, and the two revisions of MCP
+//! server        the methods
+//! tools         one declaration for each tool; arguments derives its schema and its checks from that
+//! tasks         jobs as tasks
+//! approval      asks a person before a change
+//! caller, job   ask the cluster with the caller's token
+//! data          marks and bounds all text that comes from the cluster
+//! ```
+//!
+//! The server decides nothing: the cluster checks every request, as it does for any client. Like the console, it knows
+//! the cluster only through [`quorla_console::Cluster`].
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod approval;
+mod arguments;
+mod caller;
+mod data;
+mod http;
+mod job;
+mod message;
+mod server;
+mod stdio;
+mod tasks;
+#[cfg(test)]
+mod tests;
+mod tools;
+
+use quorla_client::{Definition, ErrorBody, JobRequest};
+use serde_json::Value;
+
+pub use http::{Endpoint, router};
+pub use stdio::serve;
+
+/// What a server permits, and how it reads files.
+#[derive(Clone, Copy)]
+pub struct Settings {
+    /// Refuses all changes, even if the token allows them.
+    pub is_read_only: bool,
+    /// Which tools need a person's approval.
+    pub approval: Approval,
+    /// See the type.
+    pub files: Files,
+}
+
+/// Which tools need a person's approval.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Approval {
+    /// No tool.
+    None,
+    /// The tools that change or end something that exists. Those that start jobs need none.
+    Destructive,
+    /// All tools that change something.
+    Changes,
+}
+
+/// The format of definition files, which belongs to the command line.
+#[derive(Clone, Copy)]
+pub struct Files {
+    /// Reads and checks a definition in TOML, YAML or JSON.
+    pub definition: fn(&str) -> Result<Definition, ErrorBody>,
+    /// Reads and checks a job from an object with the keys of such a file.
+    pub job: fn(&Value) -> Result<JobRequest, ErrorBody>,
+    /// Writes a definition in TOML.
+    pub toml: fn(&Definition) -> String,
+    /// Lists the keys that differ between the previous version, if there is one, and the next.
+    pub changes: fn(Option<&Definition>, &Definition) -> Vec<String>,
+}

@@ -1,0 +1,97 @@
+//! The tools for definitions: `definition` reads them, and `apply` writes one. Neither opens a file.
+
+use quorla_client::{ApplyDefinition, DefinitionApplied, DefinitionReply, DefinitionRequest, Reply, Request};
+use serde_json::json;
+
+use super::{CURSOR, Call, Effect, KEY, Outcome, Tool};
+use crate::arguments::{Kind, optional, required};
+use crate::caller::{READ, ask, unexpected};
+use crate::data::Report;
+
+/// Rows of one result; a page of the cluster can have more.
+const LISTED_MAX: usize = 40;
+
+pub(super) const DEFINITION: Tool = Tool {
+    name: "definition",
+    description: "List the definitions (pipelines, schedules, webhooks), or read one as TOML.",
+    effect: Effect::Reads,
+    parameters: &[optional("name", Kind::Text, ""), CURSOR],
+    perform: |call| Box::pin(read(call)),
+};
+
+pub(super) const APPLY: Tool = Tool {
+    name: "apply",
+    description: "Create or replace a definition. Example:\nname = \"nightly\"\n\
+                  on = { schedule = \"30 2 * * *\", timezone = \"UTC\" }\n\
+                  steps = [{ name = \"fetch\", command = [\"/srv/fetch\"], attempts = 3 }, \
+                  { name = \"load\", command = [\"/srv/load\"] }]\n\
+                  Steps run in order, unless they have `after`. `on` is optional, or { every = \"5m\" } or \
+                  { event = \"NAME\" }. One `command` can replace `steps`. Jobs take the options of run.",
+    effect: Effect::Destroys,
+    parameters: &[
+        required("text", Kind::Text, "The definition in TOML, YAML or JSON"),
+        optional("dry_run", Kind::Flag, "Only check it, and show what would change"),
+        KEY,
+    ],
+    perform: |call| Box::pin(apply(call)),
+};
+
+async fn read(call: &Call<'_>) -> Outcome {
+    let Call { caller, arguments, .. } = call;
+    if let Some(name) = arguments.text("name") {
+        let request = Request::Definition(DefinitionRequest::Info { name, version: None, read: READ });
+        let view = ask!(caller, request, Reply::Definition(DefinitionReply::Info(view)) => view);
+        let data = json!({
+            "summary": view.summary, "applied_ms": view.applied_ms, "applied_by": view.applied_by,
+            "warnings": view.warnings, "text": (caller.settings.files.toml)(&view.definition),
+        });
+        return Ok(Report::new(format!("This is version {} of the definition.", view.version), data).result());
+    }
+    let request = Request::Definition(DefinitionRequest::List { after: arguments.text("cursor"), read: READ });
+    let mut page = ask!(caller, request, Reply::Definition(DefinitionReply::List(page)) => page);
+    if page.definitions.len() > LISTED_MAX {
+        page.definitions.truncate(LISTED_MAX);
+        page.next = page.definitions.last().map(|last| last.name.clone());
+    }
+    let rows = page.definitions.iter().map(|one| {
+        let last_run = one.last_run.as_ref().map(|run| json!({"id": run.id, "state": run.state}));
+        json!({
+            "name": one.name, "version": one.version, "paused": one.paused.is_some().then_some(true),
+            "next_due_ms": one.next_due_ms, "last_run": last_run,
+        })
+    });
+    let data = json!({"definitions": rows.collect::<Vec<_>>(), "next": page.next});
+    Ok(Report::new(format!("Definitions listed: {}.", page.definitions.len()), data).result())
+}
+
+async fn apply(call: &Call<'_>) -> Outcome {
+    let Call { caller, arguments, .. } = call;
+    let files = caller.settings.files;
+    let definition = (files.definition)(arguments.required("text"))?;
+    let request = |dry_run: bool| {
+        Request::Definition(DefinitionRequest::Apply(Box::new(ApplyDefinition {
+            request_id: caller.draw_request_id(),
+            definition: definition.clone(),
+            dry_run,
+            idempotency_key: call.key().filter(|_| !dry_run),
+        })))
+    };
+    // The dry run tells the person who approves what is replaced.
+    let mut applied = ask!(caller, request(true), Reply::Definition(DefinitionReply::Applied(applied)) => applied);
+    let changes = if applied.changed { (files.changes)(applied.previous.as_ref(), &definition) } else { Vec::new() };
+    let is_dry_run = arguments.flag("dry_run");
+    if !is_dry_run {
+        let reply = call.change(request(false), json!({"definition": definition.name, "changes": changes})).await?;
+        let Reply::Definition(DefinitionReply::Applied(done)) = reply else { return Err(unexpected().into()) };
+        applied = done;
+    }
+    let DefinitionApplied { name, version, changed, next_due_ms, warnings, .. } = *applied;
+    let sentence = match (changed, is_dry_run) {
+        (false, _) => format!("The definition is the same as its version {version}."),
+        (true, true) => format!("Nothing was changed. The definition would get version {version}."),
+        (true, false) => format!("The definition is applied as version {version}."),
+    };
+    let data =
+        json!({"name": name, "version": version, "changes": changes, "next_due_ms": next_due_ms, "warnings": warnings});
+    Ok(Report::new(sentence, data).result())
+}

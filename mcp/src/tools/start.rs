@@ -1,0 +1,140 @@
+//! The tools that start a job: `run` and `retry`. Both wait a moment, so that a short job takes one call.
+
+use quorla_client::{
+    DefinitionReply, DefinitionRequest, ErrorBody, JobRequest, Payload, Reply, Request, Retry, RetryRun, StartRun,
+    Submit,
+};
+use serde_json::{Value, json};
+
+use super::{Call, Effect, JOB, KEY, Outcome, Tool, WAIT_SECONDS_MAX, identity};
+use crate::arguments::{Kind, Parameter, optional};
+use crate::caller::{invalid, unexpected};
+use crate::data::Report;
+use crate::job::Progress;
+use crate::tasks;
+
+const WAIT_SECONDS_DEFAULT: u64 = 10;
+const WAIT: Parameter = optional(
+    "wait_seconds",
+    Kind::Number(0, WAIT_SECONDS_MAX),
+    "How long to wait for the end, default 10. With 0, only the id is returned",
+);
+/// The arguments of `run` that are keys of a job. A definition has its own values for them.
+const JOB_KEYS: [&str; 5] = ["command", "function", "name", "queue", "env"];
+
+pub(super) const RUN: Tool = Tool {
+    name: "run",
+    description: "Start a job: a command, a worker's function, or a run of a definition. Returns its exit code and last \
+                  output if it ends in time; else it continues, and you get a task or its id.",
+    effect: Effect::Starts,
+    parameters: &[
+        optional(
+            "command",
+            Kind::Texts,
+            "Program and arguments. Runs on any node, without a shell, in an empty directory",
+        ),
+        optional("function", Kind::Text, "Name of a function"),
+        optional("definition", Kind::Text, "Name of a definition"),
+        optional("input", Kind::Any, "Text for standard input, or JSON for a function or definition"),
+        optional("name", Kind::Text, ""),
+        optional("queue", Kind::Text, ""),
+        optional("env", Kind::TextsByName, ""),
+        optional(
+            "options",
+            Kind::Object,
+            "Further keys of a job, such as timeout (\"10m\"), attempts, cpu, memory (\"2GiB\"), priority (0-100), labels, \
+             constraints ([\"zone=a\"]), working_directory, secrets ({VARIABLE: secret name})",
+        ),
+        WAIT,
+        KEY,
+    ],
+    perform: |call| Box::pin(run(call)),
+};
+
+pub(super) const RETRY: Tool = Tool {
+    name: "retry",
+    description: "Run an ended job again as a new job. Steps that succeeded are not repeated. Returns as run does.",
+    effect: Effect::Starts,
+    parameters: &[JOB, optional("from", Kind::Text, "Repeat this step and those after it, too"), WAIT, KEY],
+    perform: |call| Box::pin(retry(call)),
+};
+
+async fn run(call: &Call<'_>) -> Outcome {
+    let arguments = &call.arguments;
+    let job_id = call.caller.draw_job_id(false);
+    let request = match arguments.one_of(&["command", "function", "definition"])? {
+        "definition" => {
+            if let Some(key) = JOB_KEYS.iter().chain(&["options"]).find(|key| !arguments.value(key).is_null()) {
+                return Err(invalid(format!("start a run: the definition decides `{key}`; give only `input`")).into());
+            }
+            let input = arguments.0.get("input").map(|input| Payload::from(input.to_string().as_str()));
+            let name = arguments.required("definition").to_owned();
+            Request::Definition(DefinitionRequest::Run(StartRun { job_id, name, input, idempotency_key: call.key() }))
+        }
+        _ => Request::Submit(Box::new(Submit { job_id, job: job(call)? })),
+    };
+    follow(call, call.change(request, Value::Null).await?).await
+}
+
+fn job(call: &Call<'_>) -> Result<JobRequest, ErrorBody> {
+    let arguments = &call.arguments;
+    let mut keys = arguments.value("options").as_object().cloned().unwrap_or_default();
+    if let Some(key) = JOB_KEYS.iter().chain(&["input", "idempotency_key"]).find(|key| keys.contains_key(**key)) {
+        return Err(invalid(format!("submit a job: `{key}` is an argument of its own; move it out of `options`")));
+    }
+    keys.extend(JOB_KEYS.iter().filter_map(|key| Some(((*key).to_owned(), arguments.0.get(*key)?.clone()))));
+    // A function always takes JSON. A command takes a string as it is.
+    let input = match arguments.value("input") {
+        input if keys.contains_key("function") => Some(input.to_string()),
+        Value::Null => None,
+        Value::String(text) => Some(text.clone()),
+        input => Some(input.to_string()),
+    };
+    let mut job = (call.caller.settings.files.job)(&keys.into())?;
+    if let Some(input) = input.filter(|_| job.stdin.is_empty() || !arguments.value("input").is_null()) {
+        job.stdin = input.as_str().into();
+    }
+    job.idempotency_key = call.key();
+    job.check().map(|()| job)
+}
+
+async fn retry(call: &Call<'_>) -> Outcome {
+    let ended = call.target().await?;
+    let job_id = call.caller.draw_job_id(ended.id.is_array());
+    let request = match call.arguments.text("from") {
+        None => Request::Retry(Retry { job_id, of: ended.id, idempotency_key: call.key() }),
+        from => {
+            let retry = RetryRun { job_id, of: ended.id, from, input: None, idempotency_key: call.key() };
+            Request::Definition(DefinitionRequest::Retry(retry))
+        }
+    };
+    follow(call, call.change(request, identity(&ended)).await?).await
+}
+
+async fn follow(call: &Call<'_>, reply: Reply) -> Outcome {
+    let (Reply::Submitted(submitted) | Reply::Definition(DefinitionReply::Started(submitted))) = reply else {
+        return Err(unexpected().into());
+    };
+    let id = submitted.job_id;
+    let seconds = call.arguments.number("wait_seconds").unwrap_or(WAIT_SECONDS_DEFAULT);
+    let accepted = |data| Report::new(format!("Job {id} is accepted. Follow it with explain or output."), data);
+    let mut report = match seconds {
+        0 => accepted(json!({"id": id})),
+        _ => match Progress::awaited(&call.caller, id, seconds).await {
+            Ok(progress) if is_task(call, &progress) => return Ok(tasks::created(&progress)),
+            Ok(progress) => progress.report(&call.caller).await,
+            // An error here would make the assistant submit the job again.
+            Err(error) => accepted(json!({"id": id, "state_is_unknown": error.message})),
+        },
+    };
+    if submitted.existing {
+        report.sentence.push_str(" An earlier call with this idempotency key started it.");
+    }
+    Ok(report.result())
+}
+
+/// Without forms, only the assistant can answer a question, so it must get control back.
+fn is_task(call: &Call<'_>, progress: &Progress) -> bool {
+    let client = call.caller.client;
+    client.has_tasks && !progress.job.state.is_ended() && (client.has_forms || progress.questions.is_empty())
+}

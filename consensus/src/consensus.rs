@@ -27,7 +27,7 @@ use crate::proposer::{Lane, Proposer};
 use crate::rounds::Rounds;
 use crate::route::Router;
 use crate::settings::{Settings, Tuning};
-use crate::state_store::{KeptSnapshot, StateStore};
+use crate::state_store::{KeptSnapshot, Purpose, StateStore};
 use crate::status::Status;
 use crate::storage::{self, Storage};
 use crate::transport::{Channel, Duplex, Transport, TransportError, broken};
@@ -212,16 +212,16 @@ impl Consensus {
     /// # Errors
     /// What could not be written or read; the log is kept.
     pub async fn snapshot(&self) -> Result<(), crate::StateError> {
-        let snapshot = self.build_snapshot().await?;
+        let snapshot = self.build_snapshot(Purpose::PurgeLog).await?;
         self.state().shared().shelf.prepare(snapshot);
         // A raft that has stopped needs no snapshot.
         let _ = self.raft().trigger().snapshot().await;
         Ok(())
     }
 
-    pub(crate) async fn build_snapshot(&self) -> Result<Arc<KeptSnapshot>, crate::StateError> {
+    pub(crate) async fn build_snapshot(&self, purpose: Purpose) -> Result<Arc<KeptSnapshot>, crate::StateError> {
         let state = self.state().clone();
-        let built = tokio::task::spawn_blocking(move || state.build_snapshot()).await;
+        let built = tokio::task::spawn_blocking(move || state.build_snapshot(purpose)).await;
         let joined = |error| crate::StateError::Snapshot {
             path: self.storage().path().to_path_buf(),
             reason: format!("building it ended: {error}"),

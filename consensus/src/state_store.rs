@@ -37,7 +37,7 @@ pub use database::StateError;
 pub(crate) use install::place;
 pub(crate) use manifest::{FILE_NAME as MANIFEST, FileEntry, Manifest};
 pub use shelf::KeptSnapshot;
-pub(crate) use shelf::Shelf;
+pub(crate) use shelf::{Purpose, Shelf};
 pub use view::{View, ViewError};
 
 /// Write buffers, and the block cache, of a state that no node runs.
@@ -172,10 +172,10 @@ impl StateStore {
 
     /// Builds a snapshot and puts it on the shelf. Blocks. A failure discards it and is no more than that (R22), unless
     /// it found the state itself damaged.
-    pub(crate) fn build_snapshot(&self) -> Result<Arc<KeptSnapshot>, StateError> {
+    pub(crate) fn build_snapshot(&self, purpose: Purpose) -> Result<Arc<KeptSnapshot>, StateError> {
         let database = Arc::clone(&self.shared.hot().database);
         let since = Instant::now();
-        let built = self.shared.shelf.build(&database, self.shared.options.group);
+        let built = self.shared.shelf.build(&database, self.shared.options.group, purpose);
         metrics::snapshot_built(since.elapsed());
         if let Err(error @ StateError::Rocks { is_damage: true, .. }) = &built {
             drop(self.shared.fatal("take a snapshot of", error));
@@ -283,7 +283,9 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             return Ok(Snapshot { meta: kept.meta().clone(), snapshot: kept });
         }
         let state = self.state.clone();
-        let built = tokio::task::spawn_blocking(move || state.build_snapshot()).await.map_err(io::Error::other)?;
+        let built = tokio::task::spawn_blocking(move || state.build_snapshot(Purpose::PurgeLog))
+            .await
+            .map_err(io::Error::other)?;
         let kept = match built {
             Ok(kept) => kept,
             // openraft would stop the node for an error, and an older snapshot does for now.

@@ -8,9 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rocksdb::{
-    DB, DBCompressionType, DBRecoveryMode, IteratorMode, LogLevel, Options, ReadOptions, WriteBufferManager,
-};
+use rocksdb::{DB, DBCompressionType, DBRecoveryMode, LogLevel, Options, ReadOptions, WriteBufferManager};
 
 use super::last_write::LastWrite;
 use super::mark::{self, GroupMark, MarkFile};
@@ -227,7 +225,14 @@ pub(crate) fn read_all(rocks: &DB, mut visit: impl FnMut(&[u8], &[u8])) -> Resul
     let mut options = ReadOptions::default();
     options.fill_cache(false);
     options.set_readahead_size(READ_AHEAD_BYTES);
-    rocks.iterator_opt(IteratorMode::Start, options).try_for_each(|item| item.map(|(key, value)| visit(&key, &value)))
+    // Unlike the other iterators, this one does not copy each record.
+    let mut records = rocks.raw_iterator_opt(options);
+    records.seek_to_first();
+    while let Some((key, value)) = records.item() {
+        visit(key, value);
+        records.next();
+    }
+    records.status()
 }
 
 fn open_error(path: &Path, error: &rocksdb::Error) -> LogDatabaseError {

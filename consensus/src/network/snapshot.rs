@@ -81,16 +81,30 @@ pub(super) async fn send(
     if snapshot.is_spoilt() {
         return Err(SnapshotError::Spoilt { path: snapshot.path().to_path_buf() });
     }
+    let sent = send_whole(links, peer, vote, snapshot).await;
+    if let Err(SnapshotError::Spoilt { path }) = &sent {
+        tracing::error!(path = %path.display(), "a snapshot is damaged on this disk, another one is built");
+        snapshot.spoil();
+    }
+    sent
+}
+
+async fn send_whole(
+    links: &Links,
+    peer: &Peer,
+    vote: Vote,
+    snapshot: &Arc<KeptSnapshot>,
+) -> Result<SnapshotResponse<TypeConfig>, SnapshotError> {
+    let kept = Arc::clone(snapshot);
+    match tokio::task::spawn_blocking(move || kept.verify_records()).await? {
+        Err(error) if error.is_damage() => return Err(SnapshotError::Spoilt { path: snapshot.path().to_path_buf() }),
+        verified => verified?,
+    }
     let Duplex { mut sink, mut source } = links.open(peer, Channel::SNAPSHOT).await?;
     let head = codec::encode(&Head { vote, manifest: snapshot.manifest().clone() })?;
     sink.send(links.envelope(peer.raft_id, Kind::SnapshotHead).seal(&head)).await?;
     for file in &snapshot.manifest().files {
-        let sent = send_file(links, peer.raft_id, sink.as_mut(), snapshot.path(), file).await;
-        if let Err(SnapshotError::Spoilt { path }) = &sent {
-            tracing::error!(path = %path.display(), "a snapshot is damaged on this disk, another one is built");
-            snapshot.spoil();
-        }
-        sent?;
+        send_file(links, peer.raft_id, sink.as_mut(), snapshot.path(), file).await?;
     }
     sink.send(links.envelope(peer.raft_id, Kind::SnapshotEnd).seal(&[])).await?;
     let frame = in_time(INSTALL_PATIENCE, source.recv()).await?;

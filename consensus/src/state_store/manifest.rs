@@ -7,15 +7,18 @@ use std::path::Path;
 use rocksdb::{DB, Options};
 use serde::{Deserialize, Serialize};
 
-use super::database::{self, Applied};
-use super::{ContentHash, StateError, content_hash};
+use super::{ContentHash, StateError, content_hash, database};
 use crate::keys::GroupId;
+use crate::log_store::read_all;
 use crate::types::SnapshotMeta;
 use crate::{codec, sealed};
 
 /// The manifest's own name inside a snapshot.
 pub(crate) const FILE_NAME: &str = "QUORLA_MANIFEST";
 const VERSION: u8 = 1;
+/// Stands for the hash of records that were not read.
+const UNREAD: [u8; 32] = [0; 32];
+const READ: &str = "read a checkpoint of";
 
 /// One file of a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,15 +34,19 @@ pub(crate) struct Manifest {
     pub(crate) version: u8,
     pub(crate) group: u16,
     pub(crate) meta: SnapshotMeta,
-    /// The hash of all records, as `MarkContentHash` would compute it there (R14).
+    /// The hash of all records, as `MarkContentHash` would compute it there (R14). Zeros if they were not read,
+    /// which never holds for a copy: the released format has no room to say that in another way.
     pub(crate) content: ContentHash,
     pub(crate) files: Vec<FileEntry>,
 }
 
 impl Manifest {
-    /// Reads a finished checkpoint and hashes its files.
-    pub(crate) fn of_checkpoint(path: &Path, group: GroupId) -> Result<Self, StateError> {
-        let (applied, content) = read_checkpoint(path, group)?;
+    /// Hashes the files of a finished checkpoint. Its records are read, too, unless there is a `former` manifest, and all
+    /// table files that both have are unchanged. Reading records takes many times as long as hashing their files.
+    pub(crate) fn of_checkpoint(path: &Path, group: GroupId, former: Option<&Self>) -> Result<Self, StateError> {
+        let rocks = open_checkpoint(path)?;
+        let applied = database::read_applied(&rocks, group, path)?;
+        let index = applied.log_id.map_or(0, |last| last.index);
         let meta = SnapshotMeta { last_log_id: applied.log_id, last_membership: applied.membership };
         let mut files = Vec::new();
         for file in fs::read_dir(path).map_err(StateError::io("list", path))? {
@@ -51,7 +58,28 @@ impl Manifest {
             }
         }
         files.sort_by(|one, other| one.name.cmp(&other.name));
+        let content = match former.is_some_and(|former| former.agrees_with(&files)) {
+            true => ContentHash { index, hash: UNREAD, records: 0 },
+            false => content_hash::of_database(&rocks, group, index).map_err(StateError::rocks(READ, path))?,
+        };
         Ok(Self { version: VERSION, group: group.0, meta, content, files })
+    }
+
+    /// Table files never change, so one that has changed is damaged, or belongs to another database.
+    fn agrees_with(&self, files: &[FileEntry]) -> bool {
+        let known = |file: &FileEntry| self.files.binary_search_by(|known| known.name.cmp(&file.name)).ok();
+        let mut tables = files.iter().filter(|file| file.name.ends_with(".sst"));
+        tables.all(|file| known(file).is_none_or(|place| self.files[place] == *file))
+    }
+
+    /// Reads all records, if that was not done when the snapshot was built. Otherwise a snapshot of a damaged state would
+    /// carry the damage to other nodes: the hashes of its files would hold. Blocks.
+    pub(crate) fn verify_records(&self, snapshot: &Path) -> Result<(), StateError> {
+        if self.content.hash != UNREAD {
+            return Ok(());
+        }
+        self.verify(snapshot)?;
+        read_all(&open_checkpoint(snapshot)?, |_, _| ()).map_err(StateError::rocks(READ, snapshot))
     }
 
     pub(crate) fn write(&self, snapshot: &Path) -> Result<(), StateError> {
@@ -113,15 +141,55 @@ fn hash_file(directory: &Path, name: String) -> Result<FileEntry, StateError> {
     }
 }
 
-/// The place in the log that a checkpoint really has, and the hash of its records.
-fn read_checkpoint(path: &Path, group: GroupId) -> Result<(Applied, ContentHash), StateError> {
-    let rocks_error = || StateError::rocks("read a checkpoint of", path);
+fn open_checkpoint(path: &Path) -> Result<DB, StateError> {
     let mut options = Options::default();
     options.set_log_level(rocksdb::LogLevel::Fatal);
-    let rocks = DB::open_for_read_only(&options, path, false).map_err(rocks_error())?;
-    // A snapshot of a damaged state would carry the damage to others: its hashes would hold.
-    let content = content_hash::of_database(&rocks, group, 0).map_err(rocks_error())?;
-    let applied = database::read_applied(&rocks, group, path)?;
-    let index = applied.log_id.map_or(0, |last| last.index);
-    Ok((applied, ContentHash { index, ..content }))
+    DB::open_for_read_only(&options, path, false).map_err(StateError::rocks(READ, path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GROUP: GroupId = GroupId(0);
+
+    /// A database with one table file, and its manifest.
+    fn database() -> (tempfile::TempDir, Manifest) {
+        let directory = tempfile::tempdir().unwrap();
+        let rocks = DB::open_default(directory.path()).unwrap();
+        for number in 0..2_000_u32 {
+            let key = crate::keys::state(GROUP, &number.to_be_bytes());
+            rocks.put(key, blake3::hash(&number.to_be_bytes()).as_bytes()).unwrap();
+        }
+        rocks.flush().unwrap();
+        drop(rocks);
+        let manifest = Manifest::of_checkpoint(directory.path(), GROUP, None).unwrap();
+        (directory, manifest)
+    }
+
+    fn damage(directory: &Path, manifest: &Manifest) {
+        let table = directory.join(&manifest.files.iter().find(|file| file.name.ends_with(".sst")).unwrap().name);
+        let mut bytes = fs::read(&table).unwrap();
+        bytes[10_000] ^= 1;
+        fs::write(table, bytes).unwrap();
+    }
+
+    #[test]
+    fn records_are_read_again_only_if_a_table_file_has_changed() {
+        let (directory, first) = database();
+        let next = || Manifest::of_checkpoint(directory.path(), GROUP, Some(&first));
+        assert_eq!((first.content.records, next().unwrap().content.records), (2_000, 0));
+        damage(directory.path(), &first);
+        assert!(next().unwrap_err().is_damage());
+    }
+
+    #[test]
+    fn damage_in_a_new_table_file_is_found_before_the_snapshot_is_sent() {
+        let (directory, first) = database();
+        damage(directory.path(), &first);
+        let former = Manifest { files: Vec::new(), ..first };
+        let manifest = Manifest::of_checkpoint(directory.path(), GROUP, Some(&former)).unwrap();
+        assert!(manifest.verify(directory.path()).is_ok());
+        assert!(manifest.verify_records(directory.path()).unwrap_err().is_damage());
+    }
 }

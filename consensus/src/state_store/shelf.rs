@@ -26,12 +26,23 @@ const UNFLUSHED: &str = "rocksdb.cur-size-all-mem-tables";
 /// Room for the files of a checkpoint other than its tables, which are hard links.
 const FILES_BYTES: u64 = 1 << 20;
 
+/// What a snapshot is built for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The log before it is deleted. Most such snapshots are never sent, so their records are read only when they are.
+    PurgeLog,
+    /// A backup or a recovery, which needs the hash of all records.
+    Copy,
+}
+
 /// A finished snapshot on disk.
 pub struct KeptSnapshot {
     path: PathBuf,
     manifest: Manifest,
     shelved: AtomicBool,
     spoilt: AtomicBool,
+    /// Held while its records are read, so that several followers and repeated tries cost one reading.
+    is_verified: Mutex<bool>,
 }
 
 impl std::fmt::Debug for KeptSnapshot {
@@ -51,6 +62,16 @@ impl KeptSnapshot {
 
     pub(crate) fn meta(&self) -> &SnapshotMeta {
         &self.manifest.meta
+    }
+
+    /// Checks that all its records can be read. Blocks.
+    pub(crate) fn verify_records(&self) -> Result<(), StateError> {
+        let mut is_verified = self.is_verified.lock().unwrap_or_else(PoisonError::into_inner);
+        if !*is_verified {
+            self.manifest.verify_records(&self.path)?;
+            *is_verified = true;
+        }
+        Ok(())
     }
 
     /// Its files are no longer what the manifest says: nobody can use it.
@@ -197,9 +218,18 @@ impl Shelf {
     }
 
     /// Takes a checkpoint of the database, reads it back, and shelves it. Blocks.
-    pub(crate) fn build(&self, database: &StateDb, group: GroupId) -> Result<Arc<KeptSnapshot>, StateError> {
+    pub(crate) fn build(
+        &self,
+        database: &StateDb,
+        group: GroupId,
+        purpose: Purpose,
+    ) -> Result<Arc<KeptSnapshot>, StateError> {
+        // After damage, only reading all records shows whether the state has it, too.
+        let former = self.newest().filter(|former| purpose == Purpose::PurgeLog && !former.is_spoilt());
         let (number, unfinished) = self.begin();
-        let built = self.checkpoint(database, &unfinished, group).and_then(|manifest| {
+        let built = self.checkpoint(database, &unfinished).and_then(|()| {
+            let manifest = Manifest::of_checkpoint(&unfinished, group, former.as_deref().map(KeptSnapshot::manifest))?;
+            failpoints::check("snapshot.built", &self.directory).map_err(StateError::io("build", &unfinished))?;
             let snapshot = self.finish(number, &unfinished, manifest)?;
             self.put(&snapshot);
             Ok(snapshot)
@@ -224,20 +254,23 @@ impl Shelf {
         Err(io::Error::new(io::ErrorKind::StorageFull, message))
     }
 
-    fn checkpoint(&self, database: &StateDb, path: &Path, group: GroupId) -> Result<Manifest, StateError> {
+    fn checkpoint(&self, database: &StateDb, path: &Path) -> Result<(), StateError> {
         failpoints::check("snapshot.build", &self.directory).map_err(StateError::io("build", path))?;
         self.require_room(database).map_err(StateError::io("build", path))?;
         database.flush()?;
         let taken = Checkpoint::new(database.rocks()).and_then(|checkpoint| checkpoint.create_checkpoint(path));
-        taken.map_err(StateError::rocks("take a checkpoint of", database.path()))?;
-        let manifest = Manifest::of_checkpoint(path, group)?;
-        failpoints::check("snapshot.built", &self.directory).map_err(StateError::io("build", path))?;
-        Ok(manifest)
+        taken.map_err(StateError::rocks("take a checkpoint of", database.path()))
     }
 }
 
 fn kept(path: PathBuf, manifest: Manifest) -> Arc<KeptSnapshot> {
-    Arc::new(KeptSnapshot { path, manifest, shelved: AtomicBool::new(false), spoilt: AtomicBool::new(false) })
+    Arc::new(KeptSnapshot {
+        path,
+        manifest,
+        shelved: AtomicBool::new(false),
+        spoilt: AtomicBool::new(false),
+        is_verified: Mutex::new(false),
+    })
 }
 
 /// Removes a directory and its content, if it exists.

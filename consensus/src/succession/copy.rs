@@ -5,7 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;
 
 use crate::consensus::Consensus;
-use crate::state_store::{ContentHash, KeptSnapshot, MANIFEST, StateError};
+use crate::state_store::{ContentHash, KeptSnapshot, MANIFEST, Purpose, StateError};
 
 /// A copy. Clones share it; its files go with the last one.
 #[derive(Clone, Debug)]
@@ -30,7 +30,7 @@ impl Consensus {
     /// # Errors
     /// What could not be written or read; nothing else suffers (R22).
     pub async fn copy_ledger(&self) -> Result<LedgerCopy, StateError> {
-        Ok(LedgerCopy { snapshot: self.build_snapshot().await? })
+        Ok(LedgerCopy { snapshot: self.build_snapshot(Purpose::Copy).await? })
     }
 }
 

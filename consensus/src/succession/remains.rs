@@ -16,7 +16,7 @@ use crate::directory::{DataDirectory, FOUNDING_RAFT_ID, Identity};
 use crate::error::StartError;
 use crate::log_store::LogStore;
 use crate::owner::{self, Owner};
-use crate::state_store::StateStore;
+use crate::state_store::{Purpose, StateStore};
 use crate::storage::{self, Storage};
 use crate::transport::Peer;
 use crate::types::{Entry, Membership};
@@ -109,7 +109,7 @@ impl Remains {
     /// # Errors
     /// When something can't be read here or written there.
     pub async fn succeed(self, target: &Path, successor: Successor) -> Result<Identity, StartError> {
-        let copy = self.state.build_snapshot()?;
+        let copy = self.state.build_snapshot(Purpose::Copy)?;
         let inheritance = Inheritance::place(copy.path(), target)?;
         let applied = copy.meta().last_log_id;
         visit_tail(&self.log, applied.map_or(0, |last| last.index + 1), |entry| inheritance.replay(entry))?;

@@ -101,6 +101,14 @@ want_chromium() {
     apt_install chromium fonts-liberation || say "that failed; going on without it"
 }
 
+want_tmux() {
+    has tmux && has vim && has less && has htop && return 0
+    can_install || { say "no root to install tmux, vim, less and htop: tests of sessions that need them are left out"; return 0; }
+    say "installing tmux, vim, less and htop: sessions are tested with real programs in a real terminal"
+    refresh_packages
+    apt_install tmux vim less htop || say "that failed; going on without them"
+}
+
 want_nextest() {
     has cargo-nextest || [ -x "$tools/bin/cargo-nextest" ] && return 0
     [ -e "$tools/nextest-failed" ] && { say "cargo-nextest could not be installed: tests run under cargo test (rm .tools/nextest-failed to try again)"; return 0; }
@@ -154,6 +162,7 @@ want_ccache
 if [ "${1:-}" != program ]; then
     want_xz
     want_chromium
+    want_tmux
     want_nextest
     want_promtool
 fi

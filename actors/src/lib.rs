@@ -28,4 +28,5 @@ mod scheduler;
 mod seats;
 pub mod sessions;
 mod tasks;
+pub mod terminal;
 pub mod workers;

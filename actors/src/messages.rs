@@ -10,7 +10,7 @@ use quorla_ledger::{
     command::EndAttempt,
     ids::{Epoch, Fence, JobId, NodeId},
     outcome::StopCause,
-    spec::{CountedResources, JobSpec, Kill, Limits},
+    spec::{CountedResources, JobSpec, Kill, Limits, Tty},
     units::Millis,
 };
 use serde::{Deserialize, Serialize};
@@ -148,6 +148,9 @@ pub struct Work {
     /// Whether the job names secrets. Its node asks a voter for them.
     #[serde(default)]
     pub has_secrets: bool,
+    /// Its terminal, if it is a session.
+    #[serde(default)]
+    pub tty: Option<Box<Tty>>,
 }
 
 impl From<JobSpec> for Work {
@@ -168,6 +171,7 @@ impl From<JobSpec> for Work {
             awaited: Vec::new(),
             is_rated: false,
             has_secrets: !spec.secrets.is_empty(),
+            tty: spec.tty,
         }
     }
 }

@@ -11,6 +11,7 @@ mod notify;
 mod policy;
 mod read;
 mod secrets;
+mod tty;
 
 use std::collections::BTreeMap;
 
@@ -25,6 +26,7 @@ pub use notify::notify_receiver;
 pub use policy::{Backoff, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts};
 pub use read::{Place, ReadJobError};
 pub use secrets::check_job_secrets;
+pub use tty::{Tty, WindowSize};
 
 use crate::limits::OUTPUT_TAIL_BYTES_DEFAULT;
 use crate::payload::Payload;
@@ -129,6 +131,9 @@ pub struct JobRequest {
     /// A URL to which its end is posted. The nodes' configuration must allow its host. Default: none.
     #[serde(default)]
     pub notify: Option<String>,
+    /// Makes it a session: it runs with a terminal that people attach to. Default: none.
+    #[serde(default)]
+    pub tty: Option<Box<Tty>>,
 }
 
 impl JobRequest {
@@ -162,6 +167,7 @@ impl JobRequest {
             after: Vec::new(),
             secrets: BTreeMap::new(),
             notify: None,
+            tty: None,
         }
     }
 

@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod amount;
+mod approval;
 mod audit;
 pub mod codec;
 mod definition;
@@ -29,11 +30,13 @@ mod schema;
 mod secret;
 mod step;
 mod suggest;
+mod terminal;
 pub mod text;
 mod token_limits;
 mod view;
 pub mod words;
 
+pub use approval::Approval;
 pub use audit::*;
 pub use definition::*;
 pub use graph::*;
@@ -52,5 +55,6 @@ pub use role::*;
 pub use secret::*;
 pub use step::*;
 pub use suggest::nearest;
+pub use terminal::*;
 pub use token_limits::*;
 pub use view::*;

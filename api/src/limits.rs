@@ -98,6 +98,30 @@ pub const HOOK_NOTE_EVERY_MS: u64 = 10_000;
 /// Bytes of the URL to which the end of a job is posted.
 pub const NOTIFY_URL_BYTES_MAX: usize = 2048;
 
+/// The width of a session's terminal. A wider window uses only a part of its columns.
+pub const WINDOW_COLUMNS_MAX: u16 = 500;
+
+/// The height of a session's terminal. With the width, it keeps a whole screen within one frame.
+pub const WINDOW_ROWS_MAX: u16 = 180;
+
+/// The least width and height of a session's terminal.
+pub const WINDOW_SIDE_MIN: u16 = 2;
+
+/// The idle timeout of a session that names none, in milliseconds.
+pub const IDLE_TIMEOUT_MS_DEFAULT: u64 = 24 * 60 * 60 * 1000;
+
+/// The shortest idle timeout of a session, in milliseconds.
+pub const IDLE_TIMEOUT_MS_MIN: u64 = 1_000;
+
+/// Bytes of keystrokes in one request.
+pub const KEYSTROKES_BYTES_MAX: usize = 16 * 1024;
+
+/// How long a node waits for a change of a screen before it answers, in milliseconds.
+pub const SCREEN_WAIT_MS: u64 = 2_000;
+
+/// Sessions in one list.
+pub const SESSIONS_LISTED_MAX: usize = 1_000;
+
 /// How long the id of a webhook's delivery is remembered, in milliseconds.
 pub const DELIVERY_WINDOW_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 

@@ -122,6 +122,7 @@ impl Request {
             Self::Audit(request) => request.operation(),
             Self::Worker(request) => request.operation(),
             Self::Overview(request) => request.operation(),
+            Self::Terminal(request) => request.operation(),
 
             Self::Events(query) => {
                 declared("wait_events", "read events", Repeatable, Clients, within(query.timeout_ms, query.read))

@@ -14,6 +14,7 @@ use crate::refusal::ErrorBody;
 use crate::role::TokenRole;
 use crate::secret::SecretReply;
 use crate::step::StepReply;
+use crate::terminal::TerminalReply;
 use crate::view::{
     ArrayView, AuthorityView, Certificate, ClusterStatus, ContentHash, CopyPiece, CreatedToken, EventPage,
     JobExplanation, JobHistory, JobLogs, JobPage, JobState, JobSummary, JobView, LedgerCopy, MembersView, NodeDetail,
@@ -134,6 +135,8 @@ pub enum Reply {
     Audit(AuditReply),
     /// To `Overview`.
     Overview(OverviewReply),
+    /// To `Terminal`.
+    Terminal(TerminalReply),
 }
 
 /// The server's greeting.

@@ -40,6 +40,7 @@ use crate::overview::OverviewRequest;
 use crate::queue::QueueRequest;
 use crate::secret::SecretRequest;
 use crate::step::StepRequest;
+use crate::terminal::TerminalRequest;
 
 /// The version of the client plane that this library speaks.
 pub const PROTOCOL_VERSION: u16 = GROWTH.newest() as u16;
@@ -172,6 +173,8 @@ pub enum Request {
     Audit(AuditRequest),
     /// Something about the cluster as a whole.
     Overview(OverviewRequest),
+    /// Something about sessions.
+    Terminal(TerminalRequest),
 }
 
 /// Who calls, and in which version of the protocol.

@@ -143,6 +143,7 @@ fn spec() -> JobSpec {
         after: Vec::new(),
         secrets: BTreeMap::new(),
         notify: None,
+        tty: None,
         origin: None,
     }
 }

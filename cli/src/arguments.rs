@@ -29,6 +29,7 @@ use crate::profile::ProfileCommand;
 use crate::queue::QueueCommand;
 use crate::schedule::ScheduleCommand;
 use crate::secret::SecretCommand;
+use crate::terminal::list::SessionCommand;
 use crate::token::TokenCommand;
 use crate::worker::WorkerCommand;
 
@@ -109,6 +110,9 @@ pub(crate) enum Command {
     /// List the workers: programs that run functions
     #[command(subcommand)]
     Worker(WorkerCommand),
+    /// List the sessions: jobs with a terminal
+    #[command(subcommand)]
+    Session(SessionCommand),
     /// Publish events, and follow those of the cluster
     #[command(subcommand)]
     Event(EventCommand),

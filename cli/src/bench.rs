@@ -13,6 +13,7 @@ mod measured;
 mod process;
 mod schedules;
 mod seen;
+mod sessions;
 mod spawn;
 mod submit;
 mod takeover;
@@ -108,6 +109,11 @@ pub(crate) enum BenchCommand {
         in the same second. The report has the time from that second until a majority has stored all their runs. Their \
         queue is paused, so the runs start no processes. The goals are 2 % of a core and 5 s.")]
     Schedules(Schedules),
+    /// Measure what busy sessions cost, and how soon a key is echoed
+    #[command(after_help = "Example:\n  quorla bench sessions --sessions 50 -o json\n\n\
+        Each session runs `top`, and has a viewer. The CPU use is that of the nodes, without `top` itself. Then keys are \
+        typed in further sessions, one on each node.")]
+    Sessions(sessions::Sessions),
 }
 
 /// The cluster that is measured.
@@ -230,6 +236,7 @@ impl BenchCommand {
             Self::Failover(arguments) => &arguments.place,
             Self::Idle(arguments) => &arguments.place,
             Self::Schedules(arguments) => &arguments.place,
+            Self::Sessions(arguments) => &arguments.place,
         }
     }
 
@@ -240,7 +247,11 @@ impl BenchCommand {
             nodes: voters + workers,
             voters: Some(voters),
             directory: self.place().data_dir.clone(),
-            slots: if let Self::Array(arguments) = self { Some(arguments.slots) } else { None },
+            slots: match self {
+                Self::Array(arguments) => Some(arguments.slots),
+                Self::Sessions(arguments) => Some(arguments.sessions + 1),
+                _ => None,
+            },
             log_filter: "warn".to_owned(),
             ..Settings::default()
         }
@@ -295,6 +306,7 @@ async fn measure(
         BenchCommand::Array(Array { tasks, kills, .. }) => array::measure(cluster, *tasks, *kills, output).await,
         BenchCommand::Failover(Failover { kills, rate, .. }) => failover::measure(cluster, *kills, *rate, output).await,
         BenchCommand::Idle(Idle { seconds, .. }) => idle::measure(cluster, since, *seconds, output).await,
+        BenchCommand::Sessions(terms) => sessions::measure(cluster, terms).await,
         BenchCommand::Schedules(terms) => schedules::measure(cluster, terms, output).await,
     }
 }

@@ -41,8 +41,10 @@ pub(crate) use after::AfterFlags;
 pub(crate) use duration::{bytes, cpu_milli, label, memory_bytes, span_ms};
 pub(crate) use here::is_place;
 pub(crate) use history::detail;
+pub(crate) use logs::KEEP_MORE;
 pub(crate) use request::{RequestFlags, RestartName, SignalName, backoff, key};
 pub(crate) use rows::{ended, page, state, took};
+pub(crate) use run::{explain as explain_end, passes_by_waiting};
 pub(crate) use show::held;
 pub(crate) use wait::accepted;
 
@@ -50,6 +52,7 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table};
 use crate::session::Session;
+use crate::terminal::{attach, replay};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum JobCommand {
@@ -77,6 +80,12 @@ pub(crate) enum JobCommand {
     /// Print a job's output; -f follows it
     #[command(after_help = logs::EXAMPLES)]
     Logs(logs::Logs),
+    /// Attach to a session: a job that was started with --tty
+    #[command(after_help = attach::EXAMPLES)]
+    Attach(attach::Attach),
+    /// Play the recording of a session
+    #[command(after_help = replay::EXAMPLES)]
+    Replay(replay::Replay),
     /// Cancel jobs
     #[command(aliases = ["stop", "kill"])]
     #[command(after_help = "Example:\n  quorla job cancel 3f2k --reason 'wrong input'\n\n\
@@ -116,6 +125,8 @@ pub(crate) async fn run(command: JobCommand, session: &Session, output: &Output)
         JobCommand::Explain(which) => explain::run(&which, session, output).await,
         JobCommand::Wait(wait) => wait::run(&wait, session, output).await,
         JobCommand::Logs(logs) => logs::run(&logs, session, output).await,
+        JobCommand::Attach(attach) => attach::run(&attach, session, output).await,
+        JobCommand::Replay(replay) => replay::run(&replay, session, output).await,
         JobCommand::Cancel(cancel) => cancel::run(cancel, session, output).await,
         JobCommand::Retry(retry) => retry::run(retry, session, output).await,
         JobCommand::Pause(pause) => pause::pause(pause, session, output).await,

@@ -5,6 +5,7 @@
 //! output     table, plain, json, ...   session      profile, client, `last`
 //! job, array, definition, schedule, worker, event, queue, node, cluster, token, profile, backup, config    one module per noun
 //! apply      definition files: reads, checks, compares and writes them
+//! terminal   sessions: attaches to them, replays and lists them
 //! top        the cluster on one screen
 //! local      clusters of real processes on this machine: `dev`, `drill`, `demo`, `bench` and the tests use it
 //! ```
@@ -50,6 +51,7 @@ mod session;
 mod stall;
 mod starting;
 mod stop;
+mod terminal;
 mod token;
 mod top;
 mod version;
@@ -157,6 +159,7 @@ fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
         Command::Ask(ask) => on_runtime(job::question::ask(ask, output)),
         Command::Agent(command) => on_runtime(session.settling(agent::run(command, &session, output))),
         Command::Worker(command) => on_runtime(session.settling(worker::run(&command, &session, output))),
+        Command::Session(command) => on_runtime(session.settling(terminal::list::run(&command, &session, output))),
         Command::Event(command) => on_runtime(session.settling(event::run(command, &session, output))),
         Command::Apply(apply) => on_runtime(session.settling(apply::run(apply, &session, output))),
         Command::Definition(command) => on_runtime(session.settling(definition::run(command, &session, output))),

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use axum::Router;
-use clap::{Args, ValueEnum};
-use quorla_mcp::{Approval, Endpoint, Settings};
-use quorla_node::{
-    config::{Config, McpApproval},
-    http::ConsoleGate,
-};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use quorla_client::Approval;
+use quorla_mcp::{Endpoint, Settings};
+use quorla_node::{config::Config, http::ConsoleGate};
 
 use crate::{
     apply::FILES,
@@ -29,28 +28,18 @@ pub(crate) struct Mcp {
     /// Refuse all changes, even if the profile allows them
     #[arg(long)]
     read_only: bool,
-    /// Tools that need a person's approval
-    #[arg(long, value_enum, default_value = "none", value_name = "TOOLS")]
-    approval: ApprovalName,
+    /// Tools that need a person's approval: destructive means answer, cancel, pause and apply; changes also run and retry
+    #[arg(long, value_parser = approval(), default_value = "none", value_name = "TOOLS")]
+    approval: Approval,
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum ApprovalName {
-    /// No tool
-    None,
-    /// answer, cancel, pause and apply
-    Destructive,
-    /// Also run and retry
-    Changes,
+fn approval() -> impl TypedValueParser<Value = Approval> {
+    let names = PossibleValuesParser::new(Approval::ALL.map(Approval::as_str));
+    names.map(|name| Approval::named(&name).expect("only these names are possible"))
 }
 
 pub(crate) async fn run(arguments: &Mcp, session: &Session) -> Result<Exit, Fault> {
-    let approval = match arguments.approval {
-        ApprovalName::None => Approval::None,
-        ApprovalName::Destructive => Approval::Destructive,
-        ApprovalName::Changes => Approval::Changes,
-    };
-    let settings = Settings { is_read_only: arguments.read_only, approval, files: FILES };
+    let settings = Settings { is_read_only: arguments.read_only, approval: arguments.approval, files: FILES };
     let cluster = Arc::new(Forwarded(session.connect().await?.client));
     let mut stop = Stop::or_hangup()?;
     tokio::select! {
@@ -64,11 +53,10 @@ pub(crate) async fn run(arguments: &Mcp, session: &Session) -> Result<Exit, Faul
 
 /// The route `/mcp` of a node.
 pub(crate) fn routes(config: &Config, gate: ConsoleGate) -> Router {
-    let approval = match config.mcp.approval {
-        McpApproval::None => Approval::None,
-        McpApproval::Destructive => Approval::Destructive,
-        McpApproval::Changes => Approval::Changes,
-    };
     let endpoint = Endpoint { origins: config.mcp.origins.clone(), body_bytes_max: config.http.body_bytes_max };
-    quorla_mcp::router(Gate(gate), Settings { is_read_only: false, approval, files: FILES }, endpoint)
+    quorla_mcp::router(
+        Gate(gate),
+        Settings { is_read_only: false, approval: config.mcp.approval, files: FILES },
+        endpoint,
+    )
 }

@@ -19,9 +19,16 @@ pub(crate) fn meant(words: &[String]) -> Option<String> {
     let output = (words == typed).then(|| command.to_owned());
     let elsewhere = || ELSEWHERE.iter().find(|(known, _)| *known == word).map(|(_, command)| (*command).to_owned());
     let of_job = || verb(&tree, "job", word).map(|verb| format!("job {verb}"));
+    let of_session =
+        || verb(&tree, "job", words.get(1).filter(|_| word == "session")?).map(|verb| format!("job {verb}"));
     let plural =
         || word.strip_suffix('s').filter(|noun| verb(&tree, noun, "list").is_some()).map(|noun| format!("{noun} list"));
-    output.or_else(elsewhere).or_else(of_job).or_else(plural).map(|command| format!("quorla {command}"))
+    output
+        .or_else(elsewhere)
+        .or_else(of_job)
+        .or_else(of_session)
+        .or_else(plural)
+        .map(|command| format!("quorla {command}"))
 }
 
 /// Finds a verb of this noun. Returns its main name if an alias was typed.

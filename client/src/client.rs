@@ -20,6 +20,7 @@ mod queues;
 mod secrets;
 mod steps;
 mod submit;
+mod terminals;
 mod tokens;
 mod trust;
 
@@ -31,6 +32,7 @@ pub use follow::{Follow, FollowFrom, Followed};
 pub(crate) use functions::calling;
 pub use members::RemovalTerms;
 pub use queues::PauseTerms;
+pub use terminals::{Typist, Watcher};
 pub use tokens::{TokenOptions, TokenTerms};
 
 use std::sync::Arc;

@@ -44,7 +44,7 @@ pub mod worker;
 pub use array::{ArrayRequest, TaskItems};
 pub use client::{
     Client, DrainTerms, Events, Follow, FollowFrom, Followed, PauseTerms, PublishTerms, RemovalTerms, RetryTerms,
-    TokenOptions, TokenTerms, item_pieces,
+    TokenOptions, TokenTerms, Typist, Watcher, item_pieces,
 };
 pub use error::{Error, SetupError};
 pub use options::Options;

@@ -44,6 +44,8 @@ impl Channel {
     pub const TRUST: Self = Self(18);
     /// What nodes that hold no ledger ask those that do.
     pub const WORKER: Self = Self(19);
+    /// Screens and keystrokes of sessions.
+    pub const TERMINAL: Self = Self(20);
 
     const COUNT: u8 = 32;
 
@@ -83,6 +85,7 @@ impl fmt::Display for Channel {
             Self::OUTPUT => formatter.write_str("output"),
             Self::TRUST => formatter.write_str("trust"),
             Self::WORKER => formatter.write_str("worker"),
+            Self::TERMINAL => formatter.write_str("terminal"),
             Self(number) => write!(formatter, "channel {number}"),
         }
     }

@@ -44,6 +44,8 @@ function updateNode(shown, fresh) {
     if (shown.data !== fresh.data) shown.data = fresh.data;
     return;
   }
+  // Another script draws it.
+  if (shown.hasAttribute("data-scripted")) return;
   // A form keeps its idempotency key, so that a second click repeats the first.
   if (shown.name === "once" && fresh.name === "once") return;
   for (const name of shown.getAttributeNames()) {

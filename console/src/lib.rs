@@ -6,6 +6,7 @@
 //! login    tokens and cookies; oidc logs in through an identity provider
 //! action   the forms that change something
 //! live     tells the script when a page is out of date
+//! terminal the screen and the keys of a session
 //! pages    one file for each page
 //! layout, parts, time, chart    what pages share
 //! ```
@@ -23,6 +24,7 @@ mod oidc;
 mod pages;
 mod parts;
 mod site;
+mod terminal;
 mod time;
 mod visit;
 

@@ -1,4 +1,4 @@
-//! The routes of the console. Only the login and the two static files are open; everything else needs a [`Visit`].
+//! The routes of the console. Only the login and the static files are open; everything else needs a [`Visit`].
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -10,12 +10,13 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
     routing::any,
 };
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use quorla_client::{ErrorBody, ErrorCode};
 
 use crate::{
     Entrance, Sessions, Settings, action, layout, live, login,
     oidc::{self, Provider},
-    pages,
+    pages, terminal,
     visit::Visit,
 };
 
@@ -78,6 +79,7 @@ async fn read(site: &Arc<Site>, request: &Parts) -> Result<Response, ErrorBody> 
     match (request.uri.path(), &site.provider) {
         (STYLE, _) => file("text/css; charset=utf-8", include_str!("../assets/style.css")),
         (SCRIPT, _) => file("text/javascript; charset=utf-8", include_str!("../assets/live.js")),
+        (terminal::SCRIPT, _) => file("text/javascript; charset=utf-8", include_str!("../assets/terminal.js")),
         (login::PATH, _) => Ok(login::page(site, &query, None)),
         (oidc::BEGIN, Some(provider)) => provider.begin(site, &query).await,
         (oidc::CALLBACK, Some(provider)) => provider.finish(site, request, &query).await,
@@ -92,6 +94,7 @@ async fn read(site: &Arc<Site>, request: &Parts) -> Result<Response, ErrorBody> 
             let answer = match path {
                 live::CHANGES => live::changes(&visit, &query).await,
                 live::OTHERS => live::others(&visit).await,
+                terminal::SCREEN => Ok(terminal::screen(&visit, &query).await),
                 pages::output::TEXT => return pages::output::text(visit, &query).await,
                 _ => pages::serve(&visit, path, &query).await,
             };
@@ -120,6 +123,7 @@ async fn change(site: &Arc<Site>, request: &Parts, body: Body) -> Result<Respons
                 .hint("Load the page again, and repeat what you did."))
         }
         login::LOGOUT => Ok(login::log_out(&visit).await),
+        terminal::KEYS => Ok(terminal::keys(&visit, &form).await),
         action::PATH => action::perform(&visit, &body, &form).await.map(|next| Redirect::to(&next).into_response()),
         _ => Err(pages::not_found()),
     };
@@ -142,6 +146,12 @@ impl Fields {
     pub(crate) fn optional<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, ErrorBody> {
         let invalid = |_| ErrorBody::new(ErrorCode::InvalidRequest, format!("`{name}` in this address is not valid"));
         self.text(name).map(|text| text.parse().map_err(invalid)).transpose()
+    }
+
+    /// A field in base64.
+    pub(crate) fn bytes(&self, name: &str) -> Result<Vec<u8>, ErrorBody> {
+        let invalid = |_| ErrorBody::new(ErrorCode::InvalidRequest, format!("`{name}` in this form is not base64"));
+        STANDARD.decode(self.text(name).unwrap_or_default()).map_err(invalid)
     }
 
     pub(crate) fn required<T: std::str::FromStr>(&self, name: &str) -> Result<T, ErrorBody> {

@@ -60,6 +60,8 @@ pub(crate) struct Hot {
     pub(crate) notifications: Notifications,
     /// Questions that wait for a person.
     pub(crate) questions: BTreeSet<JobId>,
+    /// Jobs with a terminal.
+    pub(crate) sessions: BTreeSet<JobId>,
     /// Jobs in the stage `Held`.
     pub(crate) paused: BTreeSet<JobId>,
     pub(crate) principals: Principals,
@@ -133,6 +135,7 @@ impl Hot {
             key.into_iter().for_each(|key| self.settle_key(&key));
             self.index_dependent(record);
             self.quotas.put(record);
+            self.sessions.extend(record.session().map(|_| record.id));
             if let Some(at) = record.run().and_then(|run| run.advance_at) {
                 self.definitions.put_run(record.id, at);
             }
@@ -192,6 +195,7 @@ impl Hot {
         self.dependents.remove(id);
         self.definitions.remove_run(id);
         self.quotas.remove(id);
+        self.sessions.remove(&id);
         if let Some(requester) = self.steps.remove(id) {
             self.settle_steps(requester);
         }

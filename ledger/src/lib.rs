@@ -37,6 +37,7 @@ pub mod spec;
 pub mod step;
 pub mod stuck;
 pub mod tables;
+pub mod terminal;
 pub mod token;
 pub mod trust;
 pub mod units;

@@ -62,6 +62,8 @@ pub enum Exit {
         /// How much, and why that was too much, for people; at most 256 bytes.
         message: String,
     },
+    /// It was a session, and its node ended it after its idle timeout.
+    Idle,
 }
 
 /// Why a process could not be started.
@@ -177,4 +179,6 @@ pub enum Failure {
         /// The first such step.
         name: String,
     },
+    /// It was a session without a `resume` command, and its node was lost, stopped or drained.
+    SessionLost,
 }

@@ -8,7 +8,7 @@ pub mod check;
 use std::{cmp::Reverse, collections::BTreeMap};
 
 pub use quorla_api::{
-    After, Backoff, Constraint, CountedResources, LabelRule, Limits, Origin, Restart, RetryPolicy, Timeouts, When,
+    After, Backoff, Constraint, CountedResources, LabelRule, Limits, Origin, Restart, RetryPolicy, Timeouts, Tty, When,
 };
 use serde::{Deserialize, Serialize};
 
@@ -70,6 +70,9 @@ pub struct JobSpec {
     /// The definition that created it. Only the ledger sets this.
     #[serde(default)]
     pub origin: Option<Box<Origin>>,
+    /// Its terminal, if it is a session.
+    #[serde(default)]
+    pub tty: Option<Box<Tty>>,
 }
 
 /// What a job needs of a node: jobs with equal demands are interchangeable for placement.

@@ -23,6 +23,8 @@ pub const QUEUE_RATES: u8 = 2;
 pub const CALLS_WRITE: u8 = 2;
 /// From this version on, the ledger records who has done what, and remembers tokens that were removed.
 pub const RECORDS_PEOPLE: u8 = 2;
+/// From this version on, jobs can have a terminal, and nodes can be asked about sessions.
+pub const SESSIONS: u8 = 2;
 const _: () = assert!(CODES_AS_REPORTED <= COMMAND_VERSION, "this build knows it");
 
 impl Command {

@@ -25,6 +25,8 @@ const WAIT_MAX: Duration = Duration::from_secs(300);
 /// A request for approval.
 pub(crate) struct Form {
     message: String,
+    /// The idempotency key of the call.
+    key: String,
 }
 
 /// The requests of the previous revision that wait for a person. Clones share them.
@@ -46,13 +48,16 @@ pub(crate) struct Ticket {
 
 impl Form {
     /// `details` are never cut: the person must see all that is approved.
-    pub(crate) fn new(attempt: &'static str, details: &Value) -> Result<Self, ErrorBody> {
+    pub(crate) fn new(attempt: &'static str, details: &Value, key: &str) -> Result<Self, ErrorBody> {
         let line = data::escaped(details);
         if line.len() > data::BYTES_MAX {
             let message = format!("{attempt}: it needs approval, and a form can show only {} bytes", data::BYTES_MAX);
             return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("A person can use the command line."));
         }
-        Ok(Self { message: data::marked(&format!("An assistant wants to {attempt}. Do you approve?"), &line) })
+        Ok(Self {
+            message: data::marked(&format!("An assistant wants to {attempt}. Do you approve?"), &line),
+            key: key.to_owned(),
+        })
     }
 
     /// Whether the person has approved. `None` if the parameters of the call have no response to exactly this form.
@@ -88,8 +93,13 @@ impl Form {
     /// Ties a response to what the person saw: a name can mean another job when the call is repeated. It needs no
     /// signature, because a client that would forge it could also forge the response.
     fn state(&self) -> String {
-        STANDARD.encode(Sha256::digest(&self.message))
+        format!("{}.{}", STANDARD.encode(Sha256::digest(&self.message)), self.key)
     }
+}
+
+/// The idempotency key of the call that asked for approval. So one approval takes effect once, however often it is sent.
+pub(crate) fn key_of_form(params: &Value) -> Option<String> {
+    Some(params["requestState"].as_str()?.split_once('.')?.1.to_owned())
 }
 
 /// A request for a form with one required field.
@@ -102,7 +112,7 @@ impl Waiting {
     pub(crate) fn open(&self) -> Result<Ticket, ErrorBody> {
         let mut senders = self.senders();
         if senders.by_id.len() >= WAITING_MAX {
-            let message = format!("ask for approval: {WAITING_MAX} calls wait for one already");
+            let message = format!("ask for approval: {WAITING_MAX} approvals are already pending");
             return Err(ErrorBody::new(ErrorCode::Overloaded, message));
         }
         // The id can't be guessed, so only the client that was asked can respond.

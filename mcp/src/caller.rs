@@ -15,7 +15,7 @@ use crate::message::Client;
 /// An assistant must see its own changes, also at another node.
 pub(crate) const READ: ReadLevel = ReadLevel::Linearizable;
 
-/// See the module.
+/// A client, with its token and what it may do.
 pub(crate) struct Caller {
     cluster: Arc<dyn Cluster>,
     pub(crate) settings: Settings,
@@ -81,10 +81,7 @@ impl Caller {
     }
 
     pub(crate) async fn job(&self, job: JobId) -> Result<JobView, ErrorBody> {
-        let Reply::Job(job) = self.ask(Request::Info(JobQuery { job, read: READ })).await? else {
-            return Err(unexpected());
-        };
-        Ok(*job)
+        Ok(ask!(self, Request::Info(JobQuery { job, read: READ }), Reply::Job(job) => *job))
     }
 }
 
@@ -92,13 +89,11 @@ impl Jobs for Caller {
     type Error = ErrorBody;
 
     async fn with_prefix(&self, query: PrefixQuery) -> Result<PrefixMatch, ErrorBody> {
-        let Reply::Prefix(found) = self.ask(Request::ResolvePrefix(query)).await? else { return Err(unexpected()) };
-        Ok(found)
+        Ok(ask!(self, Request::ResolvePrefix(query), Reply::Prefix(found) => found))
     }
 
     async fn page(&self, query: ListQuery) -> Result<JobPage, ErrorBody> {
-        let Reply::Jobs(page) = self.ask(Request::List(query)).await? else { return Err(unexpected()) };
-        Ok(page)
+        Ok(ask!(self, Request::List(query), Reply::Jobs(page) => page))
     }
 
     fn ambiguous(prefix: &str, found: PrefixMatch) -> ErrorBody {

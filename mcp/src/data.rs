@@ -1,6 +1,6 @@
 //! Marks text from the cluster as data, and bounds it.
 //!
-//! A result is a sentence of the server, which contains only ids, numbers and fixed words, and then one line of JSON
+//! A result is a short text of the server, which contains only ids, numbers and fixed words, and then one line of JSON
 //! between two tags. That line has no line break and no `<`, so no text in it can close the tag or start a line.
 
 use std::fmt::Write as _;
@@ -81,12 +81,12 @@ pub(crate) fn time(ms: u64) -> String {
     time.unwrap_or(jiff::Timestamp::MAX).to_string()
 }
 
-/// Control characters, line separators, changes of direction, tags and further variation selectors.
+/// Control characters, line separators, changes of direction, fillers, tags and variation selectors.
 fn is_hidden(letter: char) -> bool {
     letter.is_control()
         || is_invisible(letter)
-        || matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2061}'..='\u{2069}')
-        || matches!(letter, '\u{e0000}'..='\u{e01ef}')
+        || matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2061}'..='\u{206f}')
+        || matches!(letter, '\u{ad}' | '\u{180e}' | '\u{3164}' | '\u{fe00}'..='\u{fe0f}' | '\u{e0000}'..='\u{e01ef}')
 }
 
 fn bounded(data: &Value) -> String {

@@ -10,7 +10,7 @@ use quorla_client::{
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::caller::{Caller, READ, unexpected};
+use crate::caller::{Caller, READ, ask};
 use crate::data::Report;
 
 /// How often a wait looks for questions. The end of a job is seen at once.
@@ -40,8 +40,7 @@ impl Progress {
             }
             let timeout_ms = u64::try_from(left.min(ROUND).as_millis()).expect("a round is short") + 1;
             let wait = Request::Wait(Wait { job: job.id, timeout_ms, read: READ });
-            let Reply::Waited(waited) = caller.ask(wait).await? else { return Err(unexpected()) };
-            job = *waited;
+            job = ask!(caller, wait, Reply::Waited(waited) => *waited);
         }
     }
 
@@ -96,9 +95,7 @@ pub(crate) fn run_steps(job: &JobView) -> Value {
 
 /// The end of both streams of the latest attempt.
 pub(crate) async fn tails(caller: &Caller, job: JobId) -> Result<Value, ErrorBody> {
-    let Reply::Logs(logs) = caller.ask(Request::Logs(LogsQuery { job, attempt: None, read: READ })).await? else {
-        return Err(unexpected());
-    };
+    let logs = ask!(caller, Request::Logs(LogsQuery { job, attempt: None, read: READ }), Reply::Logs(logs) => logs);
     let mut data = json!({});
     for (name, Tail { bytes, bytes_omitted }) in [("stdout", logs.stdout), ("stderr", logs.stderr)] {
         let text = Plain::default().text(bytes.as_bytes());
@@ -123,9 +120,7 @@ pub(crate) async fn open_questions(caller: &Caller, job: &JobView) -> Result<Vec
     let mut unread = vec![StepsQuery { job: job.id, from: 0, read: READ }];
     for _ in 0..STEP_PAGES_MAX {
         let Some(query) = unread.pop() else { break };
-        let Reply::Step(StepReply::List(page)) = caller.ask(Request::Step(StepRequest::List(query))).await? else {
-            return Err(unexpected());
-        };
+        let page = ask!(caller, Request::Step(StepRequest::List(query)), Reply::Step(StepReply::List(page)) => page);
         unread.extend(page.next.map(|from| StepsQuery { from, ..query }));
         for step in page.steps.iter().map(|step| &step.job) {
             if step.phase == Some(JobPhase::Asked) && questions.len() < QUESTIONS_MAX {

@@ -11,8 +11,8 @@
 //! data          marks and bounds all text that comes from the cluster
 //! ```
 //!
-//! The server decides nothing: the cluster checks every request, as it does for any client. Like the console, it knows
-//! the cluster only through [`quorla_console::Cluster`].
+//! The cluster checks every request, as it does for any client. This server adds only the read-only mode and approval. Like
+//! the console, it knows the cluster only through [`quorla_console::Cluster`].
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod approval;
@@ -29,7 +29,7 @@ mod tasks;
 mod tests;
 mod tools;
 
-use quorla_client::{Definition, ErrorBody, JobRequest};
+use quorla_client::{Approval, Definition, ErrorBody, JobRequest};
 use serde_json::Value;
 
 pub use http::{Endpoint, router};
@@ -42,19 +42,8 @@ pub struct Settings {
     pub is_read_only: bool,
     /// Which tools need a person's approval.
     pub approval: Approval,
-    /// See the type.
+    /// Reads and writes definitions.
     pub files: Files,
-}
-
-/// Which tools need a person's approval.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Approval {
-    /// No tool.
-    None,
-    /// The tools that change or end something that exists. Those that start jobs need none.
-    Destructive,
-    /// All tools that change something.
-    Changes,
 }
 
 /// The format of definition files, which belongs to the command line.

@@ -1,4 +1,4 @@
-//! The methods of the server. It knows no transport, and keeps nothing between two requests.
+//! The methods of the server. It knows no transport. Between requests it keeps only pending approvals of the previous revision.
 
 use std::sync::Arc;
 
@@ -81,7 +81,7 @@ impl Exchange {
             Ok(Answer::Result(result)) => result,
             Ok(Answer::NeedsApproval(form)) if self.client.is_current => form.input_required(),
             Ok(Answer::NeedsApproval(_)) => {
-                let message = "what the person has approved has changed since, so nothing was done";
+                let message = "the target has changed since the approval, so nothing was done";
                 Report::refused(&ErrorBody::new(ErrorCode::Denied, message).hint("Repeat the call.")).result()
             }
             Err(failure) => return failure.response(&self.request.id),

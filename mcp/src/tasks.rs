@@ -42,6 +42,10 @@ pub(crate) async fn status(caller: &Caller, params: &Value) -> Result<Value, Err
 
 /// `tasks/update`: answers questions. These answers come from a person, so they need no approval.
 pub(crate) async fn update(caller: &Caller, params: &Value) -> Result<Value, ErrorBody> {
+    if !caller.client.has_forms {
+        let error = ErrorBody::new(ErrorCode::Denied, "answer a question: this client has no forms to ask a person");
+        return Err(error.hint("Use the tool answer."));
+    }
     for asked in Progress::awaited(caller, job_of(params)?, 0).await?.questions {
         let response = &params["inputResponses"][asked.id.to_string()];
         if response["action"] != "accept" {

@@ -3,13 +3,13 @@
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use quorla_client::{ErrorBody, ErrorCode, JobRequest, Reply, Request, Submitted, TokenRole, Welcome};
+use quorla_client::{Approval, ErrorBody, ErrorCode, JobRequest, Reply, Request, Submitted, TokenRole, Welcome};
 use quorla_console::Cluster;
 use serde_json::{Value, json};
 
 use crate::message::{CAPABILITIES_KEY, CURRENT, VERSION_KEY};
 use crate::stdio::LINE_BYTES_MAX;
-use crate::{Approval, Files, Settings, serve};
+use crate::{Files, Settings, serve};
 
 struct Recorder {
     role: TokenRole,

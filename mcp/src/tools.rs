@@ -9,11 +9,10 @@ mod output;
 mod start;
 
 use futures::future::BoxFuture;
-use quorla_client::{ErrorBody, ErrorCode, JobView, Reply, Request, nearest};
+use quorla_client::{Approval, ErrorBody, ErrorCode, JobView, Reply, Request, nearest};
 use serde_json::{Value, json};
 
-use crate::Approval;
-use crate::approval::Form;
+use crate::approval::{Form, key_of_form};
 use crate::arguments::{self, Arguments, Kind, Parameter, optional, required};
 use crate::caller::Caller;
 use crate::data::Report;
@@ -80,7 +79,7 @@ enum Halt {
 
 /// The tools that a caller may use.
 pub(crate) fn list(caller: &Caller) -> Vec<Value> {
-    TOOLS.iter().filter(|tool| tool.effect == Effect::Reads || caller.may_change()).map(Tool::declaration).collect()
+    TOOLS.iter().filter(|tool| tool.is_offered(caller)).map(Tool::declaration).collect()
 }
 
 /// The tool that the parameters of `tools/call` name.
@@ -104,9 +103,22 @@ impl Tool {
 
     async fn outcome(&self, caller: Result<Caller, ErrorBody>, params: &Value) -> Outcome {
         let arguments = Arguments::check(&params["arguments"], self.parameters)?;
-        let key = arguments.text("idempotency_key").unwrap_or_else(|| format!("mcp-{:032x}", rand::random::<u128>()));
+        let key = arguments.text("idempotency_key").or_else(|| key_of_form(params));
+        let key = key.unwrap_or_else(|| format!("mcp-{:032x}", rand::random::<u128>()));
         let call = Call { tool: self, caller: caller?, params, arguments, key };
+        if !self.is_offered(&call.caller) {
+            let why = if call.caller.settings.is_read_only {
+                "this server is read-only"
+            } else {
+                "the role viewer does not allow it"
+            };
+            return Err(ErrorBody::new(ErrorCode::Denied, format!("use the tool {}: {why}", self.name)).into());
+        }
         (self.perform)(&call).await
+    }
+
+    fn is_offered(&self, caller: &Caller) -> bool {
+        self.effect == Effect::Reads || caller.may_change()
     }
 
     /// Without further hints, clients assume that a tool is destructive. That holds for `run`, too: a command can do
@@ -141,8 +153,8 @@ impl Call<'_> {
         self.caller.job(self.caller.resolve(self.arguments.required("job"), true).await?).await
     }
 
-    /// Sends a change, after approval if it needs one. The person sees the arguments and `target`, which must not change
-    /// while a job runs.
+    /// Sends a change, after approval if it needs one. The person sees the arguments and `target`. Approval is tied to
+    /// their digest, so `target` must hold only fields that stay the same.
     async fn change(&self, request: Request, target: Value) -> Result<Reply, Halt> {
         self.caller.check(&request)?;
         if self.tool.effect.needs(self.caller.settings.approval) {
@@ -167,10 +179,10 @@ impl Call<'_> {
         if !target.is_null() {
             details["target"] = target.clone();
         }
-        let form = Form::new(attempt, &details)?;
+        let form = Form::new(attempt, &details, &self.key)?;
         match form.verdict(self.params) {
             Some(true) => Ok(()),
-            Some(false) => Err(denied("the person has not approved it, so nothing was done").into()),
+            Some(false) => Err(denied("the person has not approved it, or not in time, so nothing was done").into()),
             None => Err(Halt::NeedsApproval(form)),
         }
     }
@@ -184,5 +196,5 @@ impl From<ErrorBody> for Halt {
 
 /// What a person needs to recognise a job.
 fn identity(job: &JobView) -> Value {
-    json!({"id": job.id, "name": job.name, "queue": job.queue, "submitted_by": job.submitted_by})
+    json!({"id": job.id, "name": job.name, "queue": job.queue, "command": job.command, "submitted_by": job.submitted_by})
 }

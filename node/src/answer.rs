@@ -1,7 +1,7 @@
 //! Answers requests of clients. `Dispatch` has one match over all requests, whatever encoding they came in.
 //!
 //! ```text
-//! job, step, key, definition, array, queue, node, worker, event, output, cluster, trust, secret, audit
+//! job, step, key, definition, array, queue, node, worker, event, output, terminal, cluster, trust, secret, audit
 //!             one folder for each concept: its answers, and its HTTP routes in `http`
 //! overview    what is stuck, open questions, and the last hour
 //! hook        verifies webhooks, and starts their runs
@@ -40,6 +40,7 @@ pub mod refuse;
 mod routes;
 mod secret;
 mod step;
+mod terminal;
 mod trust;
 mod unavailable;
 mod worker;
@@ -65,6 +66,7 @@ use crate::{
     metrics,
     output::Output,
     remote::Vouched,
+    terminal::AllTerminals,
     trust::{Trust, passed_on},
 };
 
@@ -93,6 +95,7 @@ pub struct Dispatch {
     inspections: Arc<Inspections>,
     sightings: Arc<Sightings>,
     output: Output,
+    terminals: Arc<AllTerminals>,
     workers: Workers,
     progress: Arc<Progresses>,
     streams: Arc<Streams>,
@@ -108,6 +111,17 @@ pub struct Dispatch {
     hook_notes: Arc<hook::RecentNotes>,
     introductions: Arc<audit::Introductions>,
     closing: Arc<watch::Sender<bool>>,
+}
+
+/// Access to the output, terminals and workers of running attempts.
+#[derive(Clone)]
+pub struct Attempts {
+    /// Their output.
+    pub output: Output,
+    /// The terminals of sessions.
+    pub terminals: Arc<AllTerminals>,
+    /// The workers that are connected here.
+    pub workers: Workers,
 }
 
 /// What the answering node says of itself.
@@ -137,7 +151,7 @@ impl Dispatch {
         consensus: Consensus,
         members: watch::Receiver<Members>,
         link: ClusterLink,
-        (output, workers): (Output, Workers),
+        Attempts { output, terminals, workers }: Attempts,
         (room, trust): (SubmitGate, Trust),
         about: About,
     ) -> Self {
@@ -151,6 +165,7 @@ impl Dispatch {
             inspections,
             sightings,
             output,
+            terminals,
             workers,
             progress: Arc::default(),
             streams: Arc::default(),
@@ -218,7 +233,7 @@ impl Dispatch {
     pub async fn vouched(&self, by: &PeerCertificate, vouched: Vouched) -> Option<ClientPeer> {
         match vouched {
             Vouched::Token(secret) => self.trust.holder_of(secret).await,
-            Vouched::Job(requester) => self.trust.submitter_of(requester, Some(by.key)).await,
+            Vouched::Job(requester) => self.trust.job_client(JobPeer::new(requester, Vec::new()), Some(by.key)).await,
             Vouched::JobWithSecrets(requester, values) => {
                 self.trust.job_client(JobPeer::new(requester, values), Some(by.key)).await
             }
@@ -275,12 +290,18 @@ impl Dispatch {
         }
     }
 
-    async fn do_request(&self, caller: &Caller, mut request: Request) -> Result<(u64, Reply), ErrorBody> {
-        permission::check(caller.peer.role, &request)?;
-        secret::hide::in_request(caller.peer.mask(), &mut request)?;
-        if self.needs_introduction(caller, &request) {
+    /// What comes before every answer: the check of the role, hiding secrets, and noting the caller's name.
+    async fn admit(&self, caller: &Caller, request: &mut Request) -> Result<(), ErrorBody> {
+        permission::check(caller.peer.role, request)?;
+        secret::hide::in_request(caller.peer.mask(), request)?;
+        if self.needs_introduction(caller, request) {
             Box::pin(self.introduce(request.describe(), caller)).await?;
         }
+        Ok(())
+    }
+
+    async fn do_request(&self, caller: &Caller, mut request: Request) -> Result<(u64, Reply), ErrorBody> {
+        self.admit(caller, &mut request).await?;
         let principal = caller.principal;
         match request {
             Request::Hello(hello) => self.welcome(caller, &hello),
@@ -317,6 +338,7 @@ impl Dispatch {
             Request::Audit(request) => Box::pin(self.answer_audit(principal, request)).await,
             Request::Key(request) => self.answer_key(principal, request).await,
             Request::Overview(request) => Box::pin(self.answer_overview(request)).await,
+            Request::Terminal(request) => Box::pin(self.answer_terminal(caller, request)).await,
             Request::Worker(WorkerRequest::Write(asked)) => self.write_output(caller, asked).await,
             Request::NodeInfo(query) => self.node_info(query).await,
             Request::LabelNode(asked) => self.label(principal, asked).await,

@@ -23,7 +23,7 @@ use crate::identity::KeyFiles;
 pub use keys::{KEYS, Key};
 pub use notify::NotifyConfig;
 pub use problem::{Origin, Problem, ProblemCode, Problems};
-pub use validate::mcp::{McpApproval, McpConfig};
+pub use validate::mcp::McpConfig;
 pub use validate::oidc::OidcConfig;
 
 /// Where configuration comes from, weakest first: file, environment, flags.

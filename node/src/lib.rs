@@ -53,6 +53,7 @@ pub mod remote;
 pub mod run;
 pub mod session;
 pub mod source;
+pub mod terminal;
 pub mod transport;
 pub mod trust;
 pub mod version;

@@ -32,11 +32,13 @@ use quorla_ledger::ids;
 use tokio::sync::watch;
 
 use crate::{
+    answer::Attempts,
     config::Config,
     guard::Guard,
     http::ConsoleGate,
     identity::{Credentials, Custody},
     output::Output,
+    terminal::AllTerminals,
 };
 
 pub use doubtful::{Misplaced, accept_copy, misplaced};
@@ -105,12 +107,15 @@ impl Node {
         let jobs = network.job_tokens(&config)?;
         let trust = network.trust(&config, &source, jobs.clone());
         let kind = Processes::new(Arc::clone(&processes), Arc::clone(&store), Arc::new(jobs), Arc::new(trust.clone()));
+        let terminals =
+            Arc::new(AllTerminals::new(network.own.key, GROUP.0, kind.terminals(), network.transport.clone()));
         let ground = Ground { replica, group, kind: Arc::new(kind) };
         let settings = parts::actor_settings(&config, &network.own, processes.abilities(), &guard);
         let actors =
             Actors::start(settings, ground).await.map_err(|error| NodeError::Actors { reason: error.to_string() })?;
         let output = Output::new(network.own.key, GROUP.0, Arc::clone(&store), network.transport.clone());
-        let base = Arc::new(Base::new(config, network, source, (output, actors.workers(), trust), gates));
+        let attempts = Attempts { output, terminals, workers: actors.workers() };
+        let base = Arc::new(Base::new(config, network, source, attempts, trust, gates));
         match joined {
             Joined::Member(storage, consensus) => drop(base.hold(storage, consensus)),
             Joined::Worker(directory) => base.spawn(taking::take_up_when_wanted(Arc::clone(&base), directory)),

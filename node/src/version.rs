@@ -8,6 +8,9 @@ use quorla_ledger::Defect;
 /// The format of data directories that it writes.
 pub const DATA_FORMAT: u32 = quorla_consensus::directory::FORMAT_VERSION;
 
+/// The version of commands that brought sessions.
+pub const SESSIONS: u8 = quorla_ledger::version::SESSIONS;
+
 /// Set for a debug build, it plays the version that follows this one: so upgrades are tested with one build.
 const PLAYS_NEXT: &str = "QUORLA_PLAYS_NEXT_VERSION";
 

@@ -82,6 +82,7 @@ fn steps() -> Vec<Box<dyn Sample>> {
         Box::new(Refusal::AfterIsUnknown { job: JobId::from_parts(1, 1) }),
         Box::new(Rejection::OtherFiles),
         Box::new(StopCause::Wait),
+        Box::new(Exit::Idle),
         Box::new(quorla_ledger::outcome::StartFailure::Secret),
         Box::new(quorla_ledger::reply::Reply::StepsAwaited),
     ]

@@ -212,6 +212,7 @@ fn plain_spec(dice: &mut Dice, now: Millis) -> JobSpec {
         after: Vec::new(),
         secrets: BTreeMap::new(),
         notify: None,
+        tty: None,
         origin: None,
     }
 }

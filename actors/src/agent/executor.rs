@@ -111,5 +111,6 @@ const fn outcome(exit: &Exit) -> &'static str {
         Exit::OutputFailed { .. } => "output_failed",
         Exit::OutOfMemory => "oom",
         Exit::DirectoryFull { .. } => "directory_full",
+        Exit::Idle => "idle",
     }
 }

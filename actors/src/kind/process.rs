@@ -25,14 +25,18 @@ use crate::{
     output::OutputStore,
     process::{
         agent::{self, ProcessAgent, ProcessError, SpecRefusal},
+        mask::Mask,
         outcome::{self, ProcessOutcome, SpawnFailureKind},
         spec::{Identity, ProcessSpec, WorkingDirectory},
     },
+    terminal::{self, Terminals},
 };
 
 use postponed::Postponed;
+use session::Session;
 
 mod postponed;
+mod session;
 
 const FORCE: i32 = libc::SIGKILL;
 
@@ -65,6 +69,7 @@ pub enum NoSecrets {
 pub struct Processes {
     agent: Arc<ProcessAgent>,
     output: Arc<OutputStore>,
+    terminals: Terminals,
     chosen: Arc<Mutex<BTreeMap<Fence, ChosenResources>>>,
     access: Arc<dyn Access>,
     secrets: Arc<dyn Secrets>,
@@ -78,7 +83,13 @@ impl Processes {
         access: Arc<dyn Access>,
         secrets: Arc<dyn Secrets>,
     ) -> Self {
-        Self { agent, output, chosen: Arc::default(), access, secrets }
+        Self { agent, output, terminals: Terminals::default(), chosen: Arc::default(), access, secrets }
+    }
+
+    /// The terminals of its sessions.
+    #[must_use]
+    pub fn terminals(&self) -> Terminals {
+        self.terminals.clone()
     }
 
     /// Gives an attempt counted resources that no other one has, and access to the cluster. The ledger assigns no more resources
@@ -102,15 +113,30 @@ impl Processes {
         secrets: &[(String, SecretValue)],
     ) -> Result<Box<dyn Attempt>, ProcessError> {
         let provided = self.provide(start, secrets);
-        let attempt = match self.agent.run(spec(start, node, &provided.variables, secrets)) {
+        let Start { order, work, .. } = start;
+        let mut spec = spec(start, node, &provided.variables, secrets);
+        let mut pump = None;
+        if let Some(tty) = &work.tty {
+            let mask = Mask::new(secrets.iter().map(|(_, value)| value));
+            let (opened, of_program) = self.terminals.open(order.fence, tty, mask).map_err(ProcessError::MakePipes)?;
+            // The job's own variables come later, and win.
+            spec.environment.splice(..0, terminal::VARIABLES.map(|(name, value)| (name.to_owned(), value.to_owned())));
+            spec.tty = Some(Arc::new(of_program));
+            pump = Some(opened);
+        }
+        let attempt = match self.agent.run(spec) {
             Ok(attempt) => attempt,
             Err(error @ ProcessError::MakePipes(_)) => return Err(error),
             Err(ProcessError::WardenIsGone) => return Ok(Box::new(NeverStarted { end: None })),
             Err(error) => return Ok(Box::new(NeverStarted { end: Some(not_started(&error)) })),
         };
-        let recorder = self.output.begin(start.order.job, start.order.fence);
+        if let Some((pump, tty)) = pump.zip(work.tty.as_ref()) {
+            let recorder = tty.record.then(|| self.output.begin(order.job, order.fence));
+            return Ok(Box::new(Session { attempt, kill: work.kill, pump, recorder, provided }));
+        }
+        let recorder = self.output.begin(order.job, order.fence);
         let unwritten = recorder.failed().boxed();
-        Ok(Box::new(Process { attempt: attempt.recorded_by(recorder), kill: start.work.kill, unwritten, provided }))
+        Ok(Box::new(Process { attempt: attempt.recorded_by(recorder), kill: work.kill, unwritten, provided }))
     }
 }
 
@@ -127,6 +153,8 @@ impl Kind for Processes {
 
     fn lease_until(&self, boot_time: Millis) {
         self.agent.set_lease_deadline(boot_time.0);
+        // Renewals come every few seconds, so this needs no timer of its own.
+        self.terminals.forget_ended();
     }
 
     fn running(&self) -> usize {
@@ -257,6 +285,7 @@ fn spec(start: &Start, node: &str, variables: &[(String, String)], secrets: &[(S
         output_tail_bytes: work.output_tail_bytes,
         limits: work.limits,
         run_as: work.run_as.clone(),
+        tty: None,
     }
 }
 

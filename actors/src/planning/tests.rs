@@ -136,6 +136,7 @@ fn spec(not_before: Option<Millis>) -> JobSpec {
         after: Vec::new(),
         secrets: BTreeMap::new(),
         notify: None,
+        tty: None,
         origin: None,
     }
 }

@@ -56,6 +56,16 @@ impl Mask {
 
     /// Ends the stream, and returns the rest.
     pub fn finish(mut self) -> Vec<u8> {
+        self.flush()
+    }
+
+    /// Whether the end of the stream so far could be the beginning of a value.
+    pub const fn holds_back(&self) -> bool {
+        !self.held.is_empty()
+    }
+
+    /// Returns the bytes that are held back. A value that begins in them and ends later is not recognised.
+    pub fn flush(&mut self) -> Vec<u8> {
         self.release(self.held.len())
     }
 

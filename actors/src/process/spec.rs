@@ -1,6 +1,6 @@
 //! What to run: the caller's description of one attempt, and the bounds it must keep.
 
-use std::path::PathBuf;
+use std::{os::fd::OwnedFd, path::PathBuf, sync::Arc};
 
 use quorla_api::{Limits, SecretValue, limits};
 
@@ -30,6 +30,8 @@ pub struct ProcessSpec {
     pub limits: Limits,
     /// Who it runs as: a name of the machine's `/etc/passwd`, or `uid:gid`. None: as the node itself.
     pub run_as: Option<String>,
+    /// A terminal for all three standard streams. The caller reads it: the attempt then has no input and no tails.
+    pub tty: Option<Arc<OwnedFd>>,
 }
 
 /// Who an attempt is, as its own program sees it.
@@ -85,6 +87,7 @@ impl ProcessSpec {
             output_tail_bytes: limits::OUTPUT_TAIL_BYTES_DEFAULT,
             limits: Limits::default(),
             run_as: None,
+            tty: None,
         }
     }
 }

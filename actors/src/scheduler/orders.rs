@@ -56,6 +56,9 @@ fn start(order: Order, Running { record: job, is_rated }: Running, records: &dyn
     work.array_index = order.job.of_task().map(|(_, index)| index).or(index);
     work.state = job.function_key().and_then(|name| state(name, records));
     work.is_rated = is_rated;
+    if let Some(tty) = work.tty.as_ref().filter(|tty| job.attempts_made > 1 && !tty.resume.is_empty()) {
+        work.command.clone_from(&tty.resume);
+    }
     if let Some(extras) = job.extras.filter(|_| job.attempts.last().is_some_and(|attempt| attempt.resumes)) {
         work.awaited = extras.awaited;
     }

@@ -386,6 +386,7 @@ pub(crate) fn spec(program: &str) -> JobSpec {
         after: Vec::new(),
         secrets: BTreeMap::new(),
         notify: None,
+        tty: None,
         origin: None,
     }
 }

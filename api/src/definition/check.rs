@@ -136,6 +136,7 @@ fn check_job(job: &JobRequest) -> Checked {
         ("after", !job.after.is_empty()),
         ("not_before_ms", job.not_before_ms.is_some()),
         ("idempotency_key", job.idempotency_key.is_some()),
+        ("tty", job.tty.is_some()),
     ];
     match of_one_job.into_iter().find(|(_, is_set)| *is_set) {
         Some((key, _)) => wrong(key, format!("the job of a definition can't have `{key}`"), "Leave it out."),

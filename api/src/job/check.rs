@@ -26,6 +26,7 @@ impl JobRequest {
     /// # Errors
     /// The refusal that the server would give: `invalid_request` or `limit_exceeded`.
     pub fn check(&self) -> Checked {
+        self.check_tty()?;
         match &self.function {
             Some(function) => self.check_function(function)?,
             None => self.check_command()?,
@@ -286,7 +287,7 @@ pub(super) fn at_most(name: &str, actual: usize, bound: usize) -> Checked {
     at_most_u64(name, widen(actual), widen(bound))
 }
 
-fn at_most_u64(name: &str, actual: u64, bound: u64) -> Checked {
+pub(super) fn at_most_u64(name: &str, actual: u64, bound: u64) -> Checked {
     if actual <= bound {
         return Ok(());
     }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::job::{After, Constraint, CountedResources, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts};
+use crate::job::{
+    After, Constraint, CountedResources, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts, Tty,
+};
 
 /// The terms of a job, beside its command and its place in the queue. Standard input is told by its size.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -54,4 +56,7 @@ pub struct JobTerms {
     /// The URL to which its end is posted.
     #[serde(default)]
     pub notify: Option<String>,
+    /// Its terminal, if it is a session.
+    #[serde(default)]
+    pub tty: Option<Box<Tty>>,
 }

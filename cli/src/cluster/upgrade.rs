@@ -1,5 +1,6 @@
 //! `quorla cluster upgrade check`: whether a node can be restarted now, which one is next, and what can't be undone.
 
+mod ends;
 mod plan;
 
 use clap::Subcommand;
@@ -20,7 +21,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster upgrade check\n  
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {
-    /// Show the version of each node, which node can be restarted now, and what can't be undone
+    /// Show the version of each node, which node can be restarted now, what that ends, and what can't be undone
     #[command(after_help = EXAMPLES)]
     Check,
 }
@@ -31,7 +32,10 @@ pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Ou
     let status = client.status().await?;
     // Only a leader knows which nodes vote and how far they lag behind.
     let members = if status.leader.is_some() { client.members().await?.members } else { Vec::new() };
-    let plan = Plan::of(&status, &members, &Build::own());
+    let mut plan = Plan::of(&status, &members, &Build::own());
+    if let Some(next) = &plan.next {
+        plan.ends = ends::on_node(&client, next, &status).await?;
+    }
     show(&plan, output)?;
     if plan.against.is_empty() {
         return Ok(Exit::OK);
@@ -56,6 +60,9 @@ fn show(plan: &Plan, output: &Output) -> Result<(), Fault> {
     words.pair("this program", &plan.program);
     words.pair("restart now", if plan.against.is_empty() { "safe, one node at a time" } else { "not now" });
     words.maybe("next", plan.next.as_ref());
+    for ended in &plan.ends {
+        words.pair("its restart ends", ended);
+    }
     for undoable in &plan.lasting {
         words.pair("can't be undone", undoable);
     }

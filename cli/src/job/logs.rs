@@ -28,7 +28,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job logs last\n  quorla j
     step, and RUN/STEP/INDEX one of its tasks.";
 
 /// What to try if output is missing.
-pub(super) const KEEP_MORE: &str =
+pub(crate) const KEEP_MORE: &str =
     "Let the job write to a file, or let nodes keep more output of each job: limits.output_per_job in cluster.toml.";
 
 #[derive(Debug, Args)]
@@ -74,6 +74,12 @@ pub(super) async fn run(arguments: &Logs, session: &Session, output: &Output) ->
         return Err(Fault::usage("follow a job's output: of the structured formats, only -o jsonl can do that"));
     }
     let view = client.info(job).await?;
+    if let Some(tty) = view.terms.as_ref().and_then(|terms| terms.tty.as_ref()) {
+        output.say(match tty.record {
+            true => format!("quorla: this is the recording of a session; play it: quorla job replay {}", job.short()),
+            false => format!("quorla: this session is not recorded; see its screen: quorla job attach {}", job.short()),
+        });
+    }
     let printing = async {
         match (steps::has_parts(&view), is_recorded) {
             (true, _) if arguments.attempt.is_some() => {

@@ -18,9 +18,11 @@ use crate::fault::Fault;
 use crate::output::Output;
 use crate::session::{Connected, Session};
 use crate::stop::Stop;
+use crate::terminal::{TtyFlags, attach};
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla job run -- echo hi\n  quorla job run -- sh -c 'exit 7'; echo $?\n  \
-    echo some input | quorla job run -- wc -c\n  quorla job run --attempt-timeout 10s --attempts 3 -- \
+    echo some input | quorla job run -- wc -c\n  quorla job run --tty --name dev -- bash\n  \
+    quorla job run --attempt-timeout 10s --attempts 3 -- \
     sh -c 'echo attempt $QUORLA_ATTEMPT; test $QUORLA_ATTEMPT = 3'\n\n\
     Exit codes: the job's own; 124 a deadline passed, 125 this command failed, 126 or 127 the job's command could not \
     be started, 128+n signal n ended it, 130 cancelled. If the job succeeded but some of its output is lost, the exit \
@@ -41,6 +43,8 @@ pub(crate) struct Run {
     after: AfterFlags,
     #[command(flatten)]
     request: RequestFlags,
+    #[command(flatten)]
+    tty: TtyFlags,
 }
 
 /// What to print for a job.
@@ -53,7 +57,24 @@ pub(super) enum Shows {
 }
 
 pub(super) async fn run(arguments: Run, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    if arguments.tty.tty().is_some() {
+        return in_terminal(arguments, session, output).await.map_err(own_failure);
+    }
     see_through(prepare(arguments, session, output), Shows::Output, session, output).await
+}
+
+async fn in_terminal(arguments: Run, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    attach::require_terminal()?;
+    let connected = session.connect_to_serve().await?;
+    let job = arguments.job(&connected).await?;
+    attach::start(&connected, job, output).await
+}
+
+impl Run {
+    async fn job(self, connected: &Connected) -> Result<JobRequest, Fault> {
+        let job = self.request.request(self.command, connected.client.server_ms())?;
+        Ok(JobRequest { after: self.after.find(connected).await?, tty: self.tty.tty(), ..job })
+    }
 }
 
 /// Submits a job and waits for its end. Ctrl-C works from the beginning.
@@ -81,8 +102,7 @@ async fn prepare(arguments: Run, session: &Session, output: &Output) -> Result<(
         false => input::read(output, Some("--no-stdin leaves it out")).await?,
     };
     let connected = session.connect().await?;
-    let mut job = arguments.request.request(arguments.command, connected.client.server_ms())?.stdin(stdin);
-    job.after = arguments.after.find(&connected).await?;
+    let job = arguments.job(&connected).await?.stdin(stdin);
     Ok((connected, job))
 }
 
@@ -255,12 +275,12 @@ async fn patiently<T>(output: &Output, job: JobId, ask: impl AsyncFn() -> Result
 }
 
 /// The client has already retried before it returns one of these errors.
-const fn passes_by_waiting(error: &Error) -> bool {
+pub(crate) const fn passes_by_waiting(error: &Error) -> bool {
     matches!(error, Error::Unavailable { .. } | Error::NotNow(_) | Error::OutcomeUnknown { .. })
 }
 
 /// Why the job did not succeed. `None` if it ended by itself: its output and exit code are sufficient.
-pub(super) fn explain(job: &JobView) -> Option<String> {
+pub(crate) fn explain(job: &JobView) -> Option<String> {
     let attempt = job.attempts.last();
     let by_itself = attempt.is_some_and(|attempt| attempt.exit_code.is_some() && attempt.reason.is_none());
     if job.state == JobState::Succeeded || (by_itself && job.reason.is_none()) {

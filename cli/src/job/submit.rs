@@ -17,6 +17,7 @@ use crate::fault::Fault;
 use crate::function::function;
 use crate::output::{Document, Output, Table};
 use crate::session::{Connected, Session};
+use crate::terminal::TtyFlags;
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla job submit --working-directory /usr/bin -- du -sh .\n  \
     job=$(quorla job submit -- sh -c 'sleep 5; date'); quorla job wait $job\n  \
@@ -30,7 +31,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job submit --working-dire
     queue, priority, env, working_directory, stdin, resources {cpu_milli, memory_bytes, slots}, limits {cpu_milli, \
     memory_bytes, processes, open_files, file_bytes, core_bytes}, run_as, constraints [{label, rule}], retry {attempts_max, \
     backoff, jitter_percent, retryable_exit_codes}, timeouts {queue_ms, attempt_ms, job_ms}, not_before_ms, kill_signal, \
-    kill_grace_ms, output_tail_bytes, labels, idempotency_key, restart, key, after [{job, when}].\n\
+    kill_grace_ms, output_tail_bytes, labels, idempotency_key, restart, key, after [{job, when}], tty.\n\
     A line can wait for an earlier one: \"after\": [{\"name\": \"build\"}]. The file is then accepted as a whole, and can have \
     up to 100 jobs.\n\
     With --from-file, other flags are defaults for lines that do not set the field themselves: --run-as nobody \
@@ -63,6 +64,8 @@ pub(crate) struct Submit {
     after: AfterFlags,
     #[command(flatten)]
     request: RequestFlags,
+    #[command(flatten)]
+    tty: TtyFlags,
 }
 
 /// The jobs to submit.
@@ -112,6 +115,7 @@ fn wanted(arguments: Submit, stdin: Vec<u8>, now_ms: u64) -> Result<Wanted, Faul
         None => JobRequest::new(arguments.command).stdin(stdin),
     };
     let mut job = arguments.request.apply(job, now_ms)?;
+    job.tty = arguments.tty.tty();
     let Some(path) = &arguments.from_file else {
         job.check().map_err(Error::from)?;
         return Ok(Wanted { jobs: vec![GraphJob { job, after: Vec::new() }], lines: vec![None], key: None });

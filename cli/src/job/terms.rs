@@ -27,6 +27,11 @@ pub(super) fn add_to(table: &mut Table, terms: &JobTerms) {
         table.pair("after", format!("{job}{how}"));
     }
     table.maybe("notify", terms.notify.as_ref());
+    if let Some(tty) = &terms.tty {
+        let recorded = if tty.record { ", recorded" } else { "" };
+        table.pair("terminal", format!("ends when idle for {}{recorded}", span(tty.idle_timeout_ms)));
+        table.maybe("resume", (!tty.resume.is_empty()).then(|| quorla_client::words::shell_words(&tty.resume)));
+    }
     table.maybe("restart", (terms.restart != Restart::OnFailure).then_some(terms.restart.as_str()));
     table.maybe("retry", (terms.retry != usual.retry).then(|| retry(&terms.retry)));
     let timeouts = &terms.timeouts;
@@ -118,6 +123,7 @@ mod tests {
             after: Vec::new(),
             secrets: Default::default(),
             notify: None,
+            tty: None,
         }
     }
 
@@ -166,6 +172,7 @@ mod tests {
             after: vec![After { job: JobId::from_parts(1, 1), when: When::Failure }],
             secrets: Default::default(),
             notify: None,
+            tty: None,
         };
         let shown = rows(&terms);
         for row in [

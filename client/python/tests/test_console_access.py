@@ -39,9 +39,11 @@ PAGES = {
     "/console/confirm?action=cancel&job={job}": ALL,
     "/console/changes?from=1": ALL,
     "/console/others": ALL,
+    "/console/screen?job={job}&viewer={job}&attempt=0&version=0": ALL,
     "/console/audit": "admin operator viewer",
 }
-OPEN = {"/console/login", "/console/style.css", "/console/live.js", "/console/oidc", "/console/oidc/callback"}
+OPEN = {f"/console/{path}" for path in ["login", "style.css", "live.js", "terminal.js", "oidc", "oidc/callback"]}
+POSTED = {"/console/do", "/console/logout", "/console/keys"}
 
 FORMS = {
     **{action: ({"job": "{job}"}, CHANGERS) for action in ["retry", "cancel", "pause_job", "resume_job", "answer"]},
@@ -83,7 +85,7 @@ def is_let_in(status: int, location: str) -> bool:
 
 def test_the_tables_have_every_page_and_every_form() -> None:
     paths = {path for file in SOURCES.rglob("*.rs") for path in re.findall(r'"(/console/[a-z./]+)"', file.read_text())}
-    assert paths - OPEN - {"/console/do", "/console/logout"} == {page.split("?")[0] for page in PAGES} - {"/"}
+    assert paths - OPEN - POSTED == {page.split("?")[0] for page in PAGES} - {"/"}
     actions = (SOURCES / "action.rs").read_text().split("enum Action {")[1].split("\n}")[0]
     assert {name.lower() for name in re.findall(r"(\w+) \{", actions)} == {name.replace("_", "") for name in FORMS}
 
@@ -96,6 +98,22 @@ def test_a_page_is_shown_to_its_roles_only(site: Site, page: str, roles: str) ->
         assert answer.status < 300 or not is_let_in(answer.status, answer.headers.get("location", ""))
         assert answer.headers["content-security-policy"].startswith("default-src 'none'")
     assert b"/console/do" not in answers["viewer"].data, "a viewer gets no buttons"
+
+
+def test_only_the_submitter_and_administrators_type_in_a_session(site: Site) -> None:
+    def refusals(token: str, visitors: dict[str, Visitor]) -> list[str]:
+        job = str(quorla.Client(site.cluster.url, token).submit(quorla.job(["cat"], tty={})))
+        form = {"job": job, "viewer": job, "attempt": "1", "offset": "0", "columns": "80", "rows": "24"}
+        assert visitors["admin"].post("/console/keys", form).status == 403, "without the CSRF field"
+        answers = {role: it.post("/console/keys", {**form, "csrf": it.csrf()}).json() for role, it in visitors.items()}
+        site.client.cancel(job)
+        return [role for role, answer in answers.items() if answer.get("error", {}).get("code") == "denied"]
+
+    visitors = {role: site.visitors[role] for role in ALL.split()}
+    visitors["ann"] = Visitor(site.cluster.url, site.token("client", "--person", "ann"))
+    visitors["limited ann"] = Visitor(site.cluster.url, site.token("client", "--person", "ann", "--queue", "q"))
+    refused = refusals(site.token("client", "--person", "ann"), visitors)
+    assert refused == ["operator", "client", "worker", "viewer", "limited ann"]
 
 
 @pytest.mark.parametrize("action", FORMS)

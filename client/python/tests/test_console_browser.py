@@ -191,3 +191,25 @@ def test_text_from_users_is_text_on_every_page(page: Page) -> None:
         whole = page.request.get(f"{cluster.url}/console/output.txt?id={run}")
         assert whole.headers["content-type"].startswith("text/plain")
         assert len(whole.body()) == 10_000_001 + len(EVIL.encode())
+
+
+def test_a_session_is_watched_and_typed_in(page: Page) -> None:
+    with Cluster() as cluster:
+        client = log_in(page, cluster)
+        job = client.submit(quorla.job(["env", "PS1=remote$ ", "bash", "--norc"], tty={}))
+        page.goto(f"{cluster.url}/console/job?id={job}")
+        expect(page.locator("#lines")).to_contain_text("remote$")
+        page.get_by_role("button", name="Take the keyboard").click()
+        expect(page.locator("#typist")).to_contain_text("You are typing")
+        page.keyboard.type("seq 99; printf '\\033[31m<i>%s界\\033[m\\n' $((6 * 7)); stty size; sleep 999x")
+        page.keyboard.press("Backspace")
+        page.keyboard.press("Enter")
+        expect(page.locator("#lines span", has_text="<i>42")).to_have_css("color", "rgb(205, 49, 49)")
+        expect(page.locator("#lines")).to_contain_text(re.compile(r"界30 \d+"))
+        expect(page.locator("#history")).to_contain_text("123456789101112")
+        page.keyboard.press("Control+c")
+        expect(page.locator("#lines")).to_contain_text("^Cremote$")
+        page.keyboard.type("exit 0\n")
+        expect(page.locator("h1")).to_contain_text("succeeded")
+        expect(page.locator("#typist")).to_have_text("The session has ended.")
+        expect(page.locator("#lines")).to_contain_text("<i>42")

@@ -55,7 +55,7 @@ fn a_job_with_counted_resources_keeps_its_bytes() {
     job.counted_resources = "gpu=2".parse().unwrap();
     let found: String = encode_body(&job).unwrap().iter().map(|byte| format!("{byte:02x}")).collect();
     let expected = "ff02010161000764656661756c743200000000000100000000000000000101fbe803fb60ea14000000000000fb1027fb00200000\
-                    000103677075020000000000";
+                    00010367707502000000000000";
     assert_eq!(found, expected);
 }
 

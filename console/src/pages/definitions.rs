@@ -50,7 +50,9 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     let DefinitionHistory { mut runs, notes, .. } = history(visit, &name, query.optional("after")?).await?;
     let next = (runs.len() > ROWS_MAX).then(|| runs[ROWS_MAX - 1].job.id.to_string());
     runs.truncate(ROWS_MAX);
-    let (clock, summary, definition) = (&visit.clock, &view.summary, name.clone());
+    let clock = &visit.clock;
+    let summary = &view.summary;
+    let definition = name.clone();
     let main = html! {
         h1 { (text(&name)) @if summary.paused.is_some() { " is " span.held { "paused" } } }
         p.lead {

@@ -17,6 +17,7 @@ use crate::{
     layout::Page,
     parts::{block, columns, cut, job_link, paused, sentence, state_words, text},
     site::Fields,
+    terminal,
     visit::{READ, Visit, ask},
 };
 
@@ -37,7 +38,8 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         None => None,
     };
     let writer = focus.as_ref().map_or(job, |(_, view)| view);
-    let output = Output::read(visit, writer, query).await?;
+    let is_session = job.terms.as_ref().is_some_and(|terms| terms.tty.is_some());
+    let output = if is_session { None } else { Output::read(visit, writer, query).await? };
     let asked = visit.jobs(steps.questions().take(QUESTIONS_SHOWN_MAX).collect()).await?;
     let (words, class) = state_words(job.state, job.phase, job.paused.is_some());
     let verb = match job.state {
@@ -47,7 +49,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     };
     let name = job.id.of_task().map_or_else(|| job.name.clone(), |(_, index)| format!("Task {index} of {}", job.name));
     let has_failed = matches!(job.state, JobState::Failed | JobState::DeadlineExceeded);
-    let last_error = if has_failed { output::last_error(visit, writer).await } else { None };
+    let last_error = if has_failed && !is_session { output::last_error(visit, writer).await } else { None };
     let main = html! {
         h1 {
             (text(&name)) (verb) span class=[(class != "dim").then_some(class)] { (words) }
@@ -73,6 +75,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         (rejections(&explained))
         (steps.section(&visit.clock, job))
         (values(job))
+        (terminal::section(visit, job))
         @if let Some(output) = &output {
             (output.section(&html! { "Output" @if let Some((title, _)) = &focus { " of " (text(title)) } }))
         }

@@ -264,6 +264,8 @@ fn check_tasks(spec: &JobSpec, tasks: &Tasks, running_max: Option<u32>) -> Resul
     } else if spec.notify.is_some() {
         // R8: the end of a node can end 160 arrays, and has no room for another record of each.
         Some(SpecFault::ArrayNotifies)
+    } else if spec.tty.is_some() {
+        Some(SpecFault::TtyIsInvalid)
     } else if running_max == Some(0) {
         Some(SpecFault::RunningIsZero)
     } else {

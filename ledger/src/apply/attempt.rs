@@ -92,12 +92,16 @@ impl<R: Records> Transaction<'_, R> {
         let codes = if self.knows(CODES_AS_REPORTED) { Codes::Reported } else { Codes::OfPrograms };
         let is_lost = exit == Exit::GivenUp;
         let is_unknown = is_lost || stopped.is_some();
+        let loses_node = stopped.map_or(is_lost, |cause| cause == StopCause::Drain);
         record.forget_old_failures(now);
         record.state = match stopped {
             Some(StopCause::Cancel) => JobState::Cancelled { at: now },
             Some(StopCause::JobTimeout) => JobState::DeadlineExceeded { at: now, deadline: Deadline::Job },
             _ if is_unknown && record.restart() == Restart::Never && !self.hot().defect.is(Defect::NeverRunsAgain) => {
                 record.unsettled(now)
+            }
+            _ if loses_node && record.session().is_some_and(|session| !session.resumes) => {
+                JobState::Failed { at: now, failure: Failure::SessionLost }
             }
             // Drains and lost nodes are handled below, as for other jobs.
             Some(StopCause::AttemptTimeout) if record.restart() == Restart::Always => record.after_service(now, exit),
@@ -292,6 +296,7 @@ const fn reported(exit: &Exit) -> u8 {
         Exit::OutOfMemory | Exit::DirectoryFull { .. } => 137,
         Exit::NotStarted { cause: StartFailure::NotFound, .. } => 127,
         Exit::NotStarted { .. } => 126,
+        Exit::Idle => TIMED_OUT,
         Exit::GivenUp | Exit::OutputFailed { .. } => FAILED,
     }
 }

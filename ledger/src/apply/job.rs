@@ -152,6 +152,9 @@ impl<R: Records> Transaction<'_, R> {
             extras.origin.clone_from(&spec.origin);
             extras.notify.clone_from(&spec.notify);
         }
+        if let Some(tty) = &spec.tty {
+            record.extras.get_or_insert_default().session = Some(self.hot().new_session(tty, submitter));
+        }
         record.kept_bytes = len(&bytes);
         self.meta().live_bytes.0 += len(&bytes).0;
         self.meta().order += 1;

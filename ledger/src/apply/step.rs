@@ -22,7 +22,10 @@ use crate::{
     outcome::StopCause,
     record::{JobExtras, JobRecord, JobState, Stored},
     reply::{Refusal, Reply},
-    spec::{Restart, check::name},
+    spec::{
+        Restart,
+        check::{SpecFault, name},
+    },
     step::{Requester, StepList, StepOf, StepRecord},
     tables,
     units::{Bytes, Millis},
@@ -50,7 +53,7 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         let mut requester = self.requester(requester)?;
-        if requester.restart() != Restart::OnFailure {
+        if requester.restart() != Restart::OnFailure || requester.session().is_some() {
             return Err(Refusal::RequesterCannotHaveSteps);
         }
         let id = requester.step_list();
@@ -322,6 +325,9 @@ pub(crate) fn check(asked: &RequestStep) -> Result<(), Refusal> {
     name(&asked.name).map_err(Refusal::SpecIsInvalid)?;
     asked.question.as_ref().map_or(Ok(()), |question| question.check())?;
     check_waits_for_none(&asked.spec)?;
+    if asked.spec.tty.is_some() {
+        return Err(Refusal::SpecIsInvalid(SpecFault::TtyIsInvalid));
+    }
     asked.spec.check().map_err(Refusal::SpecIsInvalid)
 }
 

@@ -39,14 +39,17 @@ impl<R: Records> Transaction<'_, R> {
         if let Some(former) = former {
             self.remove_token(former);
         }
-        let (at, until) = (self.now(), life.map(|life| self.now().after(life)));
+        let at = self.now();
+        let until = life.map(|life| self.now().after(life));
         self.save_token(Token { id, name, role, by, at, until, joined: None, person, limits });
         Ok(Reply::TokenCreated)
     }
 
     /// The token of whoever founds the cluster.
     pub(crate) fn create_admin_token(&mut self, id: TokenId) {
-        let (name, role, at) = (ADMIN.to_owned(), TokenRole::Admin, self.now());
+        let name = ADMIN.to_owned();
+        let role = TokenRole::Admin;
+        let at = self.now();
         self.save_token(Token {
             id,
             name,
@@ -92,7 +95,8 @@ impl<R: Records> Transaction<'_, R> {
         if ids.len() > if self.knows(RECORDS_PEOPLE) { EXPIRED_TOKENS_MAX } else { EXPIRED_RECORDS_MAX } {
             return Err(Refusal::CommandIsTooLarge);
         }
-        let (now, tokens) = (self.now(), self.hot().trust.tokens());
+        let now = self.now();
+        let tokens = self.hot().trust.tokens();
         let is_over = |id: &TokenId| tokens.find(*id).is_some_and(|token| token.is_over(now));
         let different: BTreeSet<&TokenId> = ids.iter().collect();
         if !ids.iter().all(is_over) || different.len() < ids.len() {
@@ -134,7 +138,9 @@ impl<R: Records> Transaction<'_, R> {
 
     fn remove_token(&mut self, id: TokenId) {
         let token = self.hot().trust.tokens().find(id).expect("the caller looked");
-        let (principal, name, role) = (Principal(id.0), token.holder_name().to_owned(), token.role);
+        let principal = Principal(id.0);
+        let name = token.holder_name().to_owned();
+        let role = token.role;
         let limits = token.limits.clone();
         // Nodes and viewers leave nothing behind that names them.
         if !matches!(role, TokenRole::Node | TokenRole::Viewer) && self.knows(RECORDS_PEOPLE) {

@@ -10,6 +10,7 @@ use crate::{
     run::RunProgress,
     spec::{After, Restart},
     step::StepOf,
+    terminal::SessionRecord,
 };
 
 /// See the module.
@@ -42,4 +43,7 @@ pub struct JobExtras {
     /// Whether it counts towards a quota of its submitter's token.
     #[serde(default)]
     pub is_counted: bool,
+    /// Set if it has a terminal.
+    #[serde(default)]
+    pub session: Option<SessionRecord>,
 }

@@ -70,6 +70,8 @@ pub enum SpecFault {
     SecretsAreInvalid,
     /// The URL in `notify` is malformed, or too long.
     NotifyIsInvalid,
+    /// A terminal has invalid settings, or belongs to an array or a step.
+    TtyIsInvalid,
 }
 
 type Checked = Result<(), SpecFault>;
@@ -102,6 +104,9 @@ impl JobSpec {
         }
         if self.notify.as_ref().is_some_and(|url| quorla_api::notify_receiver(url).is_err()) {
             return Err(SpecFault::NotifyIsInvalid);
+        }
+        if self.tty.as_ref().is_some_and(|tty| tty.check().is_err()) {
+            return Err(SpecFault::TtyIsInvalid);
         }
         labels(&self.labels)
     }

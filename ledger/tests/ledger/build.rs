@@ -44,6 +44,7 @@ pub(crate) fn plain() -> JobSpec {
         after: Vec::new(),
         secrets: BTreeMap::new(),
         notify: None,
+        tty: None,
         origin: None,
     }
 }

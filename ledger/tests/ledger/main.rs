@@ -36,6 +36,7 @@ mod queues;
 mod runs;
 mod secrets;
 mod services;
+mod sessions;
 mod states;
 mod step_failures;
 mod steps;

@@ -1,15 +1,19 @@
 //! The tools for definitions: `definition` reads them, and `apply` writes one. Neither opens a file.
 
-use quorla_client::{ApplyDefinition, DefinitionApplied, DefinitionReply, DefinitionRequest, Reply, Request};
+use quorla_client::{
+    ApplyDefinition, DefinitionApplied, DefinitionReply, DefinitionRequest, ErrorBody, ErrorCode, Reply, Request,
+};
 use serde_json::json;
 
 use super::{CURSOR, Call, Effect, KEY, Outcome, Tool};
 use crate::arguments::{Kind, optional, required};
 use crate::caller::{READ, ask, unexpected};
-use crate::data::Report;
+use crate::data::{BYTES_MAX, Report, escaped};
 
 /// Rows of one result; a page of the cluster can have more.
 const LISTED_MAX: usize = 40;
+/// Leaves room for the other fields of the result.
+const TEXT_BYTES_MAX: usize = BYTES_MAX - (4 << 10);
 
 pub(super) const DEFINITION: Tool = Tool {
     name: "definition",
@@ -41,9 +45,16 @@ async fn read(call: &Call<'_>) -> Outcome {
     if let Some(name) = arguments.text("name") {
         let request = Request::Definition(DefinitionRequest::Info { name, version: None, read: READ });
         let view = ask!(caller, request, Reply::Definition(DefinitionReply::Info(view)) => view);
+        let text = (caller.settings.files.toml)(&view.definition);
+        // A text that is cut could still be valid, and replace the whole definition.
+        if escaped(&json!(text)).len() > TEXT_BYTES_MAX {
+            let message = format!("read a definition: it is longer than {TEXT_BYTES_MAX} bytes");
+            let error = ErrorBody::new(ErrorCode::LimitExceeded, message);
+            return Err(error.hint("A person can read it with `quorla definition info`.").into());
+        }
         let data = json!({
             "summary": view.summary, "applied_ms": view.applied_ms, "applied_by": view.applied_by,
-            "warnings": view.warnings, "text": (caller.settings.files.toml)(&view.definition),
+            "warnings": view.warnings, "text": text,
         });
         return Ok(Report::new(format!("This is version {} of the definition.", view.version), data).result());
     }

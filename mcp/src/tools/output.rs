@@ -6,7 +6,10 @@ use std::{fmt, str::FromStr};
 
 use quorla_client::limits::FOLLOW_MS_MAX;
 use quorla_client::plain::Plain;
-use quorla_client::{ErrorBody, FollowQuery, OutputPage, OutputPiece, OutputPlace, OutputRecord, Reply, Request};
+use quorla_client::{
+    ErrorBody, FollowQuery, JobId, OutputPage, OutputPiece, OutputPlace, OutputRecord, Reply, Request, ScreenQuery,
+    TerminalReply, TerminalRequest, Watched,
+};
 use serde_json::{Value, json};
 
 use super::{CURSOR, Call, Effect, JOB, Outcome, Tool};
@@ -54,6 +57,9 @@ struct Portion {
 async fn output(call: &Call<'_>) -> Outcome {
     let Call { caller, arguments, .. } = call;
     let job = caller.resolve(arguments.required("job"), false).await?;
+    if caller.job(job).await?.terms.is_some_and(|terms| terms.tty.is_some()) {
+        return screen(call, job).await;
+    }
     let cursor = arguments.text("cursor").map(|text| text.parse::<Cursor>()).transpose()?;
     if arguments.flag("tail") {
         if cursor.is_some() {
@@ -77,6 +83,20 @@ async fn output(call: &Call<'_>) -> Outcome {
     let next = portion.rest.unwrap_or(Cursor { place: page.next, offset });
     let data = json!({"output": portion.json(), "next": ended.is_none().then(|| next.to_string())});
     Ok(Report::new(sentence, data).result())
+}
+
+/// A session has a screen in place of output.
+async fn screen(Call { caller, .. }: &Call<'_>, job: JobId) -> Outcome {
+    let query = ScreenQuery { job, viewer: caller.draw_request_id(), attempt: 0, version: 0, read: READ };
+    let request = Request::Terminal(TerminalRequest::Watch(query));
+    let report = match ask!(caller, request, Reply::Terminal(TerminalReply::Watch(watched)) => watched) {
+        Watched::Screen(screen) => Report::new(
+            format!("Job {job} is a session, in which only people can type. This is its screen."),
+            json!({"screen": screen.text()}),
+        ),
+        _ => Report::new(format!("Job {job} is a session, and has no screen now. explain says why."), json!({})),
+    };
+    Ok(report.result())
 }
 
 impl Portion {

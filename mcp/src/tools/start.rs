@@ -6,9 +6,9 @@ use quorla_client::{
 };
 use serde_json::{Value, json};
 
-use super::{Call, Effect, JOB, KEY, Outcome, Tool, WAIT_SECONDS_MAX, identity};
-use crate::arguments::{Kind, Parameter, optional};
-use crate::caller::{invalid, unexpected};
+use super::{Call, Effect, KEY, Outcome, Tool, WAIT_SECONDS_MAX, identity};
+use crate::arguments::{Kind, Parameter, optional, required};
+use crate::caller::{READ, ask, invalid, unexpected};
 use crate::data::Report;
 use crate::job::Progress;
 use crate::tasks;
@@ -55,13 +55,19 @@ pub(super) const RETRY: Tool = Tool {
     name: "retry",
     description: "Run an ended job again as a new job. Steps that succeeded are not repeated. Returns as run does.",
     effect: Effect::Starts,
-    parameters: &[JOB, optional("from", Kind::Text, "Repeat this step and those after it, too"), WAIT, KEY],
+    parameters: &[
+        required("job", Kind::Text, "Id, or unique prefix of an id"),
+        optional("from", Kind::Text, "Repeat this step and those after it, too"),
+        WAIT,
+        KEY,
+    ],
     perform: |call| Box::pin(retry(call)),
 };
 
 async fn run(call: &Call<'_>) -> Outcome {
     let arguments = &call.arguments;
     let job_id = call.caller.draw_job_id(false);
+    let mut target = Value::Null;
     let request = match arguments.one_of(&["command", "function", "definition"])? {
         "definition" => {
             if let Some(key) = JOB_KEYS.iter().chain(&["options"]).find(|key| !arguments.value(key).is_null()) {
@@ -69,11 +75,14 @@ async fn run(call: &Call<'_>) -> Outcome {
             }
             let input = arguments.0.get("input").map(|input| Payload::from(input.to_string().as_str()));
             let name = arguments.required("definition").to_owned();
+            let info = Request::Definition(DefinitionRequest::Info { name: name.clone(), version: None, read: READ });
+            target =
+                ask!(call.caller, info, Reply::Definition(DefinitionReply::Info(it)) => json!({"version": it.version}));
             Request::Definition(DefinitionRequest::Run(StartRun { job_id, name, input, idempotency_key: call.key() }))
         }
         _ => Request::Submit(Box::new(Submit { job_id, job: job(call)? })),
     };
-    follow(call, call.change(request, Value::Null).await?).await
+    follow(call, call.change(request, target).await?).await
 }
 
 fn job(call: &Call<'_>) -> Result<JobRequest, ErrorBody> {
@@ -100,6 +109,10 @@ fn job(call: &Call<'_>) -> Result<JobRequest, ErrorBody> {
 
 async fn retry(call: &Call<'_>) -> Outcome {
     let ended = call.target().await?;
+    if call.arguments.required("job") == ended.name {
+        // A name means its newest job. In a repeated call, that would be the retry itself.
+        return Err(invalid("retry a job: name it by its id").hint(format!("Its id is {}.", ended.id)).into());
+    }
     let job_id = call.caller.draw_job_id(ended.id.is_array());
     let request = match call.arguments.text("from") {
         None => Request::Retry(Retry { job_id, of: ended.id, idempotency_key: call.key() }),

@@ -155,9 +155,10 @@ fn explain_step(refusal: &Refusal) -> (ErrorCode, String) {
         Refusal::QuestionIsNotRetried => {
             (ErrorCode::InvalidRequest, "it is a question: retry the job that asked it".into())
         }
-        Refusal::RequesterCannotHaveSteps => {
-            (ErrorCode::InvalidRequest, "a job with `restart: never` or `always` can't request steps".into())
-        }
+        Refusal::RequesterCannotHaveSteps => (
+            ErrorCode::InvalidRequest,
+            "sessions and jobs with `restart: never` or `always` can't request steps".into(),
+        ),
         Refusal::KeyIsHeldAbove { job } => {
             (ErrorCode::InvalidRequest, format!("job {job}, which waits for this step, has the same key"))
         }
@@ -251,6 +252,7 @@ fn explain_fault(fault: &SpecFault) -> (ErrorCode, String) {
                 "steps can't have `after`; in other jobs it names at most {AFTER_MAX} jobs or arrays, but no tasks or steps"
             )
         }
+        SpecFault::TtyIsInvalid => "arrays and steps can't have `tty`, and its settings must be valid".into(),
         SpecFault::ArrayNotifies => "an array can't have `notify`; make it a step of a definition that has".into(),
         SpecFault::RunningIsZero => "an array lets at least one task run at a time".into(),
     };

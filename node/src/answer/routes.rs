@@ -1,6 +1,8 @@
 //! Lists the HTTP routes of all concepts.
 
-use super::{array, audit, cluster, definition, event, job, key, node, overview, queue, secret, step, worker};
+use super::{
+    array, audit, cluster, definition, event, job, key, node, overview, queue, secret, step, terminal, worker,
+};
 use crate::http::api::Noun;
 
 /// The routes of each concept, in the order of the documentation.
@@ -15,6 +17,7 @@ pub(crate) fn nouns() -> Vec<Noun> {
             definition::http::routes(),
         ),
         noun("steps", "Jobs that a running job requests, so that its program can begin again.", step::routes()),
+        noun("sessions", "Jobs with a terminal. A job with `tty` is one.", terminal::routes()),
         noun("questions", "What running jobs ask people.", job::question::routes()),
         noun(
             "arrays",

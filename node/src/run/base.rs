@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use quorla_actors::{root::Door, workers::Workers};
+use quorla_actors::root::Door;
 use quorla_consensus::{Channel, Consensus, Fatal, ReadLevel, Storage};
 use quorla_ledger::{Ledger, ids};
 use tokio::sync::watch;
@@ -10,7 +10,7 @@ use tokio_util::task::TaskTracker;
 
 use super::{network::Network, report::Report, standing::Standing, stoppable};
 use crate::{
-    answer::{Cluster, Dispatch},
+    answer::{Attempts, Cluster, Dispatch},
     backup::Schedule,
     config::Config,
     endpoint::{ClientConnection, NodeStream, RawStream, Shown},
@@ -18,7 +18,6 @@ use crate::{
     http::Gate,
     identity::PeerCertificate,
     metrics::QueueTotals,
-    output::Output,
     remote::{RelayingConversation, Teller},
     session::{ClientConversation, RelayedConversation},
     source::Source,
@@ -46,8 +45,7 @@ pub(super) struct Base {
     gate: Gate,
     room: SubmitGate,
     pub(super) trust: Trust,
-    output: Output,
-    workers: Workers,
+    attempts: Attempts,
 }
 
 /// The ledger on this node, and what answers clients with it.
@@ -64,7 +62,8 @@ impl Base {
         config: Config,
         network: Network,
         source: Source,
-        (output, workers, trust): (Output, Workers, Trust),
+        attempts: Attempts,
+        trust: Trust,
         (gate, service): (Gate, Gate),
     ) -> Self {
         Self {
@@ -79,8 +78,7 @@ impl Base {
             gate,
             room: SubmitGate::default(),
             trust,
-            output,
-            workers,
+            attempts,
         }
     }
 
@@ -92,11 +90,10 @@ impl Base {
     /// From now on this node holds the ledger. Shows whether that has been up to date since: a new one begins with nothing, any
     /// other with the past.
     pub(super) fn hold(&self, storage: Arc<Storage>, consensus: Consensus) -> watch::Receiver<bool> {
-        let Self { network, room, trust, output, workers, .. } = self;
+        let Self { network, room, trust, attempts, .. } = self;
         let (members, link) = (network.company.members(), network.link.clone());
         let (kept, about) = ((room.clone(), trust.clone()), network.about(&self.config));
-        let work = (output.clone(), workers.clone());
-        let dispatch = Dispatch::new(consensus.clone(), members, link, work, kept, about);
+        let dispatch = Dispatch::new(consensus.clone(), members, link, attempts.clone(), kept, about);
         self.spawn(dispatch.clone().follow());
         self.spawn(dispatch.clone().post_notifications());
         self.spawn(give_up_leadership(consensus.clone()));
@@ -158,11 +155,20 @@ impl Base {
     }
 
     fn serve_nodes(&self, agents: Door) {
-        let (output, trust, tasks, holding) =
-            (self.output.clone(), self.trust.clone(), self.tasks.clone(), self.holding.subscribe());
+        let Attempts { output, terminals, .. } = self.attempts.clone();
+        let trust = self.trust.clone();
+        let tasks = self.tasks.clone();
+        let holding = self.holding.subscribe();
+        let source = self.source.clone();
         let company = self.network.company.clone();
         self.network.endpoint.routes().to_actors(move |NodeStream { from, channel, duplex, .. }| match channel {
             Channel::OUTPUT => drop(tasks.spawn(output.clone().serve(duplex))),
+            // Only nodes with the ledger check who may type, so streams from other nodes are dropped.
+            Channel::TERMINAL if source.is_member(&from.key) => {
+                let terminals = Arc::clone(&terminals);
+                tasks.spawn(async move { terminals.serve(duplex).await });
+            }
+            Channel::TERMINAL => {}
             Channel::TRUST => drop(tasks.spawn(trust.clone().serve(PeerCertificate::clone(&from), duplex))),
             // Who only works itself drops the stream: it is asked elsewhere.
             Channel::WORKER => {

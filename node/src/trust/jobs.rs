@@ -107,22 +107,13 @@ impl Trust {
         Some(match self.source().held() {
             Some(_) => self.job_client(job, None).await.ok_or(Refusal::Unavailable),
             // The member that answers knows who submitted the job.
-            None => Ok(ClientPeer {
-                shown: Shown::Job(job.clone()),
-                ..peer(job.requester, KeyId(token.0), TokenRole::Worker)
-            }),
+            None => Ok(peer(job, KeyId(token.0), TokenRole::Worker)),
         })
     }
 
     /// The program of an attempt as a client, with its secrets; `None` if the attempt does not run on that node.
     pub async fn job_client(&self, job: JobPeer, by: Option<KeyId>) -> Option<ClientPeer> {
-        let submitter = self.submitter_of(job.requester, by).await?;
-        Some(ClientPeer { shown: Shown::Job(job), ..submitter })
-    }
-
-    /// Reads the submitter's identity; `None` if the attempt does not run on that node.
-    pub async fn submitter_of(&self, requester: Requester, by: Option<KeyId>) -> Option<ClientPeer> {
-        let find = || self.source().inspect(|ledger| submitter(ledger, requester, by));
+        let find = || self.source().inspect(|ledger| submitter(ledger, &job, by));
         if let Some(found) = find() {
             return Some(found);
         }
@@ -137,23 +128,22 @@ impl Trust {
     }
 }
 
-fn submitter(ledger: &Ledger, requester: Requester, by: Option<KeyId>) -> Option<ClientPeer> {
-    let record = ledger.running(requester.job).filter(|record| holds(record, requester))?;
+fn submitter(ledger: &Ledger, job: &JobPeer, by: Option<KeyId>) -> Option<ClientPeer> {
+    let record = ledger.running(job.requester.job).filter(|record| holds(record, job.requester))?;
     let runs_there = |key: KeyId| {
         let node = record.state.placed().and_then(|placed| ledger.node(placed.node));
         node.is_some_and(|node| node.record().key == NodeKey(key.0))
     };
     let role = ledger.role_of_jobs(record.principal);
-    by.is_none_or(runs_there).then(|| peer(requester, KeyId(record.principal.0), role))
+    by.is_none_or(runs_there).then(|| peer(job.clone(), KeyId(record.principal.0), role))
 }
 
 fn holds(record: &JobRecord, requester: Requester) -> bool {
     record.state.placed().is_some_and(|placed| placed.fence == requester.fence)
 }
 
-fn peer(requester: Requester, principal: KeyId, role: TokenRole) -> ClientPeer {
-    let name = format!("job {}", requester.job);
-    ClientPeer { principal, name, role, shown: Shown::Job(JobPeer { requester, secrets: None }) }
+fn peer(job: JobPeer, principal: KeyId, role: TokenRole) -> ClientPeer {
+    ClientPeer { principal, name: format!("job {}", job.requester.job), role, shown: Shown::Job(job) }
 }
 
 /// A server that listens on every address is reached on this machine's own.

@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::Trust;
+use crate::endpoint::JobPeer;
 use crate::identity::KeyId;
 
 use key::SecretsKey;
@@ -106,7 +107,9 @@ impl Trust {
         let store = current(self.source().held().ok_or_else(|| unavailable("no voter is known"))?).await?;
         let may_ask = match question {
             SecretQuestion::Seal { .. } | SecretQuestion::Open(_) => self.is_member(&from),
-            SecretQuestion::OfAttempt(attempt) => self.submitter_of(*attempt, Some(from)).await.is_some(),
+            SecretQuestion::OfAttempt(attempt) => {
+                self.job_client(JobPeer::new(*attempt, Vec::new()), Some(from)).await.is_some()
+            }
         };
         if !may_ask {
             return Err(unavailable("a node gets only the secrets of attempts that run on it"));

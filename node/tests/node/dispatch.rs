@@ -12,6 +12,7 @@ use quorla_actors::messages::Start;
 use quorla_actors::output::{BEHIND_MAX, Bounds, OutputStore};
 use quorla_actors::replica::ConsensusReplica;
 use quorla_actors::root::{Actors, AgentSettings, Ground, RestartBudget, SchedulerSettings, Settings};
+use quorla_actors::terminal::Terminals;
 use quorla_client::limits::PRINTED_BYTES_MAX;
 use quorla_client::{
     Call, CallEnd, CallOutcome, CallOutput, CallProgress, ErrorBody, ErrorCode, EventPage, EventsQuery, FollowQuery,
@@ -28,7 +29,7 @@ use quorla_ledger::ids::{BootId, NodeKey, Principal};
 use quorla_ledger::spec::Resources;
 use quorla_ledger::token::TokenRole;
 use quorla_ledger::units::Millis;
-use quorla_node::answer::{About, Dispatch};
+use quorla_node::answer::{About, Attempts, Dispatch};
 use quorla_node::clock::SystemClock;
 use quorla_node::config::NotifyConfig;
 use quorla_node::endpoint::{ClientPeer, Shown};
@@ -40,6 +41,7 @@ use quorla_node::link::{ClusterLink, Inspection};
 use quorla_node::output::Output;
 use quorla_node::peers::PeerBook;
 use quorla_node::source::Source;
+use quorla_node::terminal::AllTerminals;
 use quorla_node::transport::QuicTransport;
 use quorla_node::trust::{Trust, TrustParts};
 use tokio::sync::watch;
@@ -91,6 +93,7 @@ impl Site {
         let bounds = Bounds { job_bytes_max, node_bytes_max, age_max, behind_max: BEHIND_MAX };
         let store = OutputStore::open(&directory.path().join("output"), bounds, Arc::new(SystemClock)).unwrap();
         let output = Output::new(rig.key(0), 0, Arc::new(store), transport.clone());
+        let terminals = Arc::new(AllTerminals::new(rig.key(0), 0, Terminals::default(), transport.clone()));
         let trust = Trust::new(TrustParts {
             endpoint: endpoint.clone(),
             jobs: job_tokens(&endpoint),
@@ -102,7 +105,8 @@ impl Site {
         });
         let link = ClusterLink::start(endpoint, Inspection::default()).await.unwrap();
         let members = watch::channel(Members::default()).1;
-        let (work, kept) = ((output, actors.workers()), (SubmitGate::default(), trust));
+        let work = Attempts { output, terminals, workers: actors.workers() };
+        let kept = (SubmitGate::default(), trust);
         let dispatch = Dispatch::new(consensus.clone(), members, link.clone(), work, kept, about(rig.key(0)));
         tokio::spawn(dispatch.clone().follow());
         Self { dispatch, consensus, actors, link, _rig: rig, _directory: directory }

@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
-use super::output::{Input, Output};
+use super::output::{Input, Output, Streams};
 use super::shared::{Finished, Shared};
 use super::{ProcessError, SpecRefusal, directories, validate};
 use crate::output::{Recorder, Stream};
@@ -51,11 +51,12 @@ impl Attempt {
             WorkingDirectory::Fresh => (true, directories::of_attempt(base, fence)),
             WorkingDirectory::Named(path) => (false, path),
         };
-        let (input, stdin) = Input::new(spec.stdin).map_err(ProcessError::MakePipes)?;
         let mask = Mask::new(spec.secrets.iter().map(|(_, value)| value));
-        let (stdout, stdout_end) =
-            Output::new(spec.output_tail_bytes, mask.clone()).map_err(ProcessError::MakePipes)?;
-        let (stderr, stderr_end) = Output::new(spec.output_tail_bytes, mask).map_err(ProcessError::MakePipes)?;
+        let streams = match &spec.tty {
+            Some(tty) => Streams::of_terminal(tty),
+            None => Streams::of_pipes(spec.stdin, spec.output_tail_bytes, mask),
+        };
+        let Streams { input, stdout, stderr, of_attempt } = streams.map_err(ProcessError::MakePipes)?;
         let program = [spec.program.clone()];
         let mut variables = spec.environment;
         variables.extend(spec.secrets.into_iter().map(|(name, value)| (name, value.expose().to_owned())));
@@ -68,7 +69,7 @@ impl Attempt {
             limits: spec.limits,
             user,
         };
-        let finished = shared.spawn(spawn, [stdin, stdout_end, stderr_end])?;
+        let finished = shared.spawn(spawn, of_attempt)?;
         let unfinished = KillOnDrop { killer: Killer { fence, shared: Arc::clone(shared) }, armed: true };
         let printed = Printed { stdout, stderr, recorder: None };
         let settle_max = shared.settle_max;

@@ -17,6 +17,15 @@ const TURN_BYTES: usize = RECORD_BYTES_MAX;
 /// Read at most after the end: more than any pipe holds, so that a survivor that goes on writing delays nothing.
 const REST_BYTES: usize = 2 * 1024 * 1024;
 
+/// The three standard streams of an attempt.
+pub(super) struct Streams {
+    pub(super) input: Input,
+    pub(super) stdout: Output,
+    pub(super) stderr: Output,
+    /// The ends that the attempt gets.
+    pub(super) of_attempt: [OwnedFd; 3],
+}
+
 /// One output stream of an attempt.
 pub(super) struct Output {
     pipe: Option<Receiver>,
@@ -32,9 +41,29 @@ struct Taken {
     unrecorded: Option<Vec<u8>>,
 }
 
+impl Streams {
+    pub(super) fn of_pipes(stdin: Vec<u8>, tail_bytes_max: u32, mask: Option<Mask>) -> io::Result<Self> {
+        let (input, stdin_end) = Input::new(stdin)?;
+        let (stdout, stdout_end) = Output::new(tail_bytes_max, mask.clone())?;
+        let (stderr, stderr_end) = Output::new(tail_bytes_max, mask)?;
+        Ok(Self { input, stdout, stderr, of_attempt: [stdin_end, stdout_end, stderr_end] })
+    }
+
+    /// The node's ends are closed from the start.
+    pub(super) fn of_terminal(tty: &OwnedFd) -> io::Result<Self> {
+        let closed = || Output { pipe: None, taken: Taken { mask: None, ring: Ring::new(0), unrecorded: None } };
+        Ok(Self {
+            input: Input { pipe: None, bytes: Vec::new(), written: 0 },
+            stdout: closed(),
+            stderr: closed(),
+            of_attempt: [tty.try_clone()?, tty.try_clone()?, tty.try_clone()?],
+        })
+    }
+}
+
 impl Output {
     /// Makes the pipe; gives the attempt's end too.
-    pub(super) fn new(tail_bytes_max: u32, mask: Option<Mask>) -> io::Result<(Self, OwnedFd)> {
+    fn new(tail_bytes_max: u32, mask: Option<Mask>) -> io::Result<(Self, OwnedFd)> {
         let (ours, theirs) = pipe_with(PipeFlags::CLOEXEC)?;
         rustix::fs::fcntl_setfl(&ours, OFlags::NONBLOCK)?; // Only ours: programs expect blocking output.
         let pipe = Some(Receiver::from_owned_fd_unchecked(ours)?);
@@ -128,7 +157,7 @@ pub(super) struct Input {
 
 impl Input {
     /// Makes the attempt's end and fills it as far as it takes; no input at all is `/dev/null`.
-    pub(super) fn new(bytes: Vec<u8>) -> io::Result<(Self, OwnedFd)> {
+    fn new(bytes: Vec<u8>) -> io::Result<(Self, OwnedFd)> {
         let mut input = Self { pipe: None, bytes, written: 0 };
         if input.bytes.is_empty() {
             let flags = OFlags::RDONLY | OFlags::CLOEXEC;

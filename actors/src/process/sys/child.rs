@@ -128,6 +128,8 @@ impl Child {
     fn put_stdio(&self) -> rustix::io::Result<()> {
         // SAFETY: as the doors; they are above 2, so that none is closed by the one before it.
         let [input, output, error] = self.stdio.map(|fd| unsafe { BorrowedFd::borrow_raw(fd) });
+        // A terminal becomes the controlling one, for Ctrl-C and job control. For a pipe this call fails, without an effect.
+        let _ = rustix::process::ioctl_tiocsctty(input);
         rustix::stdio::dup2_stdin(input)?;
         rustix::stdio::dup2_stdout(output)?;
         rustix::stdio::dup2_stderr(error)
@@ -178,8 +180,8 @@ fn depend_on(warden: Pid) -> rustix::io::Result<()> {
     if rustix::process::getppid() == Some(warden) { Ok(()) } else { Err(Errno::SRCH) }
 }
 
-/// Gives up the warden's user, group and all other groups. The pipes become the user's, or it could not open
-/// `/dev/stdout` again.
+/// Gives up the warden's user, group and all other groups. The pipes or the terminal become the user's, or it
+/// could not open `/dev/stdout` again.
 fn become_user(user: User) -> Result<(), (Stage, Errno)> {
     let (uid, gid) = (Uid::from_raw(user.uid), Gid::from_raw(user.gid));
     let change = || {
@@ -187,7 +189,7 @@ fn become_user(user: User) -> Result<(), (Stage, Errno)> {
             // SAFETY: the three standard descriptors were put there by `prepare` and are open.
             let stream = unsafe { BorrowedFd::borrow_raw(number) };
             let kind = rustix::fs::FileType::from_raw_mode(rustix::fs::fstat(stream)?.st_mode);
-            if kind == rustix::fs::FileType::Fifo {
+            if kind == rustix::fs::FileType::Fifo || rustix::termios::isatty(stream) {
                 rustix::fs::fchown(stream, Some(uid), Some(gid))?;
             }
         }

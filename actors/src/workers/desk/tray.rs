@@ -156,6 +156,7 @@ mod tests {
             awaited: Vec::new(),
             is_rated: false,
             has_secrets: false,
+            tty: None,
         };
         Box::new(Start { order, number: 1, deadline: None, work })
     }

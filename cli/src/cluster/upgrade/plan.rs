@@ -36,6 +36,8 @@ pub(super) struct Plan {
     pub(super) against: Vec<String>,
     /// The node to restart next. `None` if all nodes run this program, or if none should be restarted now.
     pub(super) next: Option<String>,
+    /// The sessions and long jobs that a restart of that node would end.
+    pub(super) ends: Vec<String>,
     /// What can't be undone when nodes return to the old program, or prevents them from returning.
     pub(super) lasting: Vec<String>,
     /// The nodes, in the order in which to restart them.
@@ -77,7 +79,7 @@ impl Plan {
         let nodes: Vec<Step> = order.iter().map(step).collect();
         let against = against(status, members, build);
         let next = nodes.iter().find(|node| node.waits).filter(|_| against.is_empty()).map(|node| node.node.clone());
-        Self { program: build.program.clone(), against, next, lasting: lasting(status, build), nodes }
+        Self { program: build.program.clone(), against, next, ends: Vec::new(), lasting: lasting(status, build), nodes }
     }
 }
 

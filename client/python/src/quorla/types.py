@@ -376,5 +376,7 @@ class Options(TypedDict, total=False):
     """Standard input. Default: empty."""
     timeouts: dict[str, int]
     """How long it may wait and run. Default: no bound."""
+    tty: dict[str, Any]
+    """Makes it a session: it runs with a terminal that people attach to. Default: none."""
     working_directory: str
     """An existing directory on the node, never created or deleted. Default: a fresh one, removed afterwards."""

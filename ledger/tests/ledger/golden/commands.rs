@@ -136,6 +136,7 @@ pub(super) fn rich_spec() -> JobSpec {
         after: Vec::new(),
         secrets: BTreeMap::new(),
         notify: None,
+        tty: None,
         origin: None,
     }
 }

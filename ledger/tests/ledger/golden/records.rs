@@ -116,6 +116,7 @@ fn records_keep_their_bytes() {
     }
     for (name, exit) in [
         ("AttemptOutputFailed", Exit::OutputFailed { message: "no".into() }),
+        ("AttemptIdle", Exit::Idle),
         ("AttemptDirectoryFull", Exit::DirectoryFull { message: "no".into() }),
     ] {
         let usage = Usage { wall: Millis(1), user: Millis(2), system: Millis(3), rss_max: Bytes(4) };
@@ -293,6 +294,7 @@ fn states() -> Vec<JobState> {
         JobState::Succeeded { at },
         JobState::Failed { at, failure: Failure::Attempt(Exit::Code(1)) },
         JobState::Failed { at, failure: Failure::LostTooOften },
+        JobState::Failed { at, failure: Failure::SessionLost },
         JobState::Failed { at, failure: Failure::Tasks { failed: 2 } },
         JobState::Cancelled { at },
         JobState::DeadlineExceeded { at, deadline: Deadline::Queue },
@@ -313,6 +315,7 @@ const fn state_name(state: &JobState) -> &'static str {
         JobState::Failed { failure: Failure::Attempt(_), .. } => "JobFailed",
         JobState::Failed { failure: Failure::LostTooOften, .. } => "JobFailedByLosses",
         JobState::Failed { failure: Failure::Tasks { .. }, .. } => "JobFailedByTasks",
+        JobState::Failed { failure: Failure::SessionLost, .. } => "JobSessionLost",
         JobState::Cancelled { .. } => "JobCancelled",
         JobState::DeadlineExceeded { deadline: Deadline::Queue, .. } => "JobQueueDeadline",
         JobState::DeadlineExceeded { deadline: Deadline::Attempt, .. } => "JobAttemptDeadline",

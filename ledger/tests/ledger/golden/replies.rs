@@ -195,6 +195,7 @@ fn faults() -> Vec<SpecFault> {
         SpecFault::QueueLimitsAreInvalid,
         SpecFault::AfterIsInvalid,
         SpecFault::NotifyIsInvalid,
+        SpecFault::TtyIsInvalid,
         SpecFault::ArrayNotifies,
     ];
     limits.map(|limit| SpecFault::TooMuch { limit, actual: 9 }).into_iter().chain(others).collect()

@@ -6,6 +6,7 @@ use quorla_ledger::{
     record::{Ends, JobExtras, QueueLimitsRecord, Stored},
     spec::{After, Restart, When},
     step::{StepList, StepOf, StepRecord},
+    terminal::SessionRecord,
     units::{Bytes, Millis},
 };
 
@@ -47,6 +48,7 @@ pub(super) fn job_extras() -> JobExtras {
     let step_of = StepOf { job: JobId(6), list: JobId(5), number: 300, depth: 2 };
     JobExtras {
         is_counted: false,
+        session: Some(SessionRecord { resumes: true, person: Some("ann".into()) }),
         step_of: Some(step_of),
         list: Some(job()),
         failed_attempts: 3,

@@ -55,6 +55,7 @@ pub fn spec(job: client::JobRequest) -> JobSpec {
         secrets: job.secrets,
         notify: job.notify,
         origin: None,
+        tty: job.tty,
     }
 }
 
@@ -118,6 +119,7 @@ pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
         after: spec.after,
         secrets: spec.secrets,
         notify: spec.notify,
+        tty: spec.tty,
     }
 }
 

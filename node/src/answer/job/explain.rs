@@ -18,7 +18,7 @@ use crate::answer::{
     Dispatch, array,
     job::{
         view,
-        waiting::{NoRecords, named_words, paused_words, shown_pause},
+        waiting::{NoRecords, paused_words, shown_pause, words},
     },
     node::drain,
     reading::Reading,
@@ -137,9 +137,8 @@ impl Standing {
                     ))
                 }
             },
-            _ => waiting.and_then(|waiting| {
-                named_words(waiting, demand.function(), |by| ledger.name_of(by).map(str::to_owned))
-            }),
+            _ => waiting
+                .and_then(|waiting| words(waiting, demand.function(), |by| ledger.name_of(by).map(str::to_owned))),
         };
         let why = why.unwrap_or_else(|| "it left the queue while this was looked up; ask again".into());
         Self { why, ahead: ledger.ahead_of(job), nodes }

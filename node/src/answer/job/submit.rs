@@ -97,6 +97,7 @@ pub(crate) fn check_job(job: &JobRequest) -> Result<(), ErrorBody> {
     job.check_key()?;
     job.check_secrets()?;
     job.check_notify()?;
+    job.check_tty()?;
     job.check_counted()?;
     job.check_start()
 }

@@ -25,6 +25,7 @@ const SIGKILL: i32 = 9;
 /// Number of jobs that the reason of a blocked job names.
 const BLOCKING_SHOWN: usize = 3;
 const OUT_OF_MEMORY: &str = "oom: it needed more memory than its memory limit";
+const IDLE: &str = "the session had no keystroke and no output for as long as its idle timeout";
 
 /// Names of nodes by id, as far as they are known.
 pub(crate) type NodeNames = BTreeMap<NodeId, String>;
@@ -205,7 +206,7 @@ const fn outcome(exit: &Exit, stopped: Option<StopCause>) -> AttemptOutcome {
     match (stopped, exit) {
         (Some(StopCause::Cancel), _) => AttemptOutcome::Cancelled,
         (Some(StopCause::Drain | StopCause::Wait), _) => AttemptOutcome::Moved,
-        (Some(_), _) => AttemptOutcome::TimedOut,
+        (Some(_), _) | (None, Exit::Idle) => AttemptOutcome::TimedOut,
         (None, Exit::Code(0)) => AttemptOutcome::Succeeded,
         (None, Exit::Code(_)) => AttemptOutcome::Failed,
         (None, Exit::Signal(_)) => AttemptOutcome::Signalled,
@@ -235,6 +236,7 @@ fn exit_code(course: &Course) -> Option<i32> {
         | Exit::GivenUp
         | Exit::OutputFailed { .. }
         | Exit::OutOfMemory
+        | Exit::Idle
         | Exit::DirectoryFull { .. } => None,
     }
 }
@@ -261,6 +263,7 @@ fn attempt_reason(course: &Course) -> Option<String> {
             Some("its node or worker was stopping, out of touch with the cluster, or out of memory".into())
         }
         Exit::OutOfMemory => Some(OUT_OF_MEMORY.into()),
+        Exit::Idle => Some(IDLE.into()),
         _ => None,
     }
 }
@@ -365,6 +368,8 @@ pub(crate) fn failed(failure: &Failure) -> String {
         Failure::Attempt(Exit::Signal(signal)) => format!("the command was ended by signal {signal}"),
         Failure::Attempt(Exit::NotStarted { message, .. }) => format!("the command could not be started: {message}"),
         Failure::Attempt(Exit::OutOfMemory) => OUT_OF_MEMORY.into(),
+        Failure::SessionLost => "its node was lost or stopped, and the session has no `resume` command".into(),
+        Failure::Attempt(Exit::Idle) => IDLE.into(),
         Failure::Attempt(Exit::GivenUp) => "its node gave it up".into(),
         Failure::Attempt(Exit::OutputFailed { message }) => format!("its node could not {message}"),
         Failure::Attempt(Exit::DirectoryFull { message }) => format!("directory_full: {message}"),

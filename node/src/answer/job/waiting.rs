@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorla_client::PauseView;
+use quorla_client::{PauseView, words::who};
 use quorla_ledger::{
     Records,
     explain::Waiting,
@@ -14,9 +14,6 @@ use quorla_ledger::{
 };
 
 use crate::answer::{Dispatch, job::view, people::fingerprint};
-
-/// Characters of a principal's fingerprint that are enough to tell it from others.
-const PRINCIPAL_CHARS_SHOWN: usize = 16;
 
 /// Of a job that must not run twice.
 const UNSETTLED: &str = "its node died or stopped it, so its work may be incomplete. Check, then run `quorla job answer ID done` \
@@ -34,12 +31,13 @@ impl Records for NoRecords {
 impl Dispatch {
     /// Why this job is queued; nothing for one in another state.
     pub(super) fn why_queued(&self, record: &JobRecord) -> Option<String> {
+        let plain = |waiting| words(waiting, None, |_| None);
         match &record.state {
             JobState::Queued { .. } => {}
-            JobState::Waiting { .. } => return words(Waiting::Steps(self.live_steps(record.id)), None),
-            JobState::Closing { .. } => return words(Waiting::LastSteps(self.live_steps(record.id)), None),
+            JobState::Waiting { .. } => return plain(Waiting::Steps(self.live_steps(record.id))),
+            JobState::Closing { .. } => return plain(Waiting::LastSteps(self.live_steps(record.id))),
             JobState::Asked { .. } if record.attempts_made > 0 => return Some(UNSETTLED.into()),
-            JobState::Asked { .. } => return words(Waiting::Answer, None),
+            JobState::Asked { .. } => return plain(Waiting::Answer),
             JobState::Blocked { .. } => return view::reason(record),
             _ => return None,
         }
@@ -56,24 +54,16 @@ impl Dispatch {
     /// The same, of what the caller knows to be queued.
     pub(crate) fn why_waiting(&self, job: JobId, demand: &Demand) -> Option<String> {
         let waiting = self.consensus.inspect(|ledger| ledger.why_waiting(job, &NoRecords))?;
-        named_words(waiting, demand.function(), |by| self.known_name(by))
-    }
-}
-
-/// As [`words`], with the name of who paused the job's queue.
-pub(super) fn named_words(
-    waiting: Waiting,
-    function: Option<&str>,
-    name_of: impl Fn(Principal) -> Option<String>,
-) -> Option<String> {
-    match waiting {
-        Waiting::Queue(pause) => Some(format!("its queue {}", paused_words(&pause, name_of(pause.by).as_deref()))),
-        other => words(other, function),
+        words(waiting, demand.function(), |by| self.known_name(by))
     }
 }
 
 /// In words; of a job that calls a function, which workers take and nodes don't.
-fn words(waiting: Waiting, function: Option<&str>) -> Option<String> {
+pub(super) fn words(
+    waiting: Waiting,
+    function: Option<&str>,
+    name_of: impl Fn(Principal) -> Option<String>,
+) -> Option<String> {
     let taker = if function.is_some() { "worker" } else { "node" };
     match waiting {
         Waiting::Planner(_) => Some(format!("a {taker} has room for it; it is about to be assigned")),
@@ -97,7 +87,7 @@ fn words(waiting: Waiting, function: Option<&str>) -> Option<String> {
         Waiting::Cancellation => Some("its array was cancelled, and it is about to end".into()),
         Waiting::Tasks(tasks) => Some(format!("{}, and none waits", view::tasks_run(tasks))),
         Waiting::Resume => Some("it is paused".into()),
-        Waiting::Queue(pause) => Some(format!("its queue {}", paused_words(&pause, None))),
+        Waiting::Queue(pause) => Some(format!("its queue {}", paused_words(&pause, name_of(pause.by).as_deref()))),
         Waiting::Steps(steps) => Some(format!("it waits for {}", view::steps(steps))),
         Waiting::LastSteps(steps) => Some(format!("it has ended its work, and {} must end too", view::steps(steps))),
         Waiting::Answer => Some("it waits for an answer: quorla job answer ID ANSWER".into()),
@@ -111,7 +101,7 @@ fn words(waiting: Waiting, function: Option<&str>) -> Option<String> {
 
 /// Who paused it, and what was said; when is a number beside it.
 pub(crate) fn paused_words(pause: &Pause, name: Option<&str>) -> String {
-    let key = || format!("the key {}", &fingerprint(pause.by)[..PRINCIPAL_CHARS_SHOWN]);
+    let key = || who(&fingerprint(pause.by));
     let reason = pause.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
     format!("is paused by {}{reason}", name.map_or_else(key, str::to_owned))
 }
@@ -156,8 +146,8 @@ mod tests {
         let rejections = [busy.clone(), Rejection::NodeIsDraining, busy];
         let place = Waiting::Place((1..).map(NodeId).zip(rejections).collect());
         let expected = "no node can take it now: draining (1), not enough slots free (2)";
-        assert_eq!(words(place, None).as_deref(), Some(expected));
-        assert_eq!(words(Waiting::Place(vec![]), None).as_deref(), Some("there is no node"));
+        assert_eq!(words(place, None, |_| None).as_deref(), Some(expected));
+        assert_eq!(words(Waiting::Place(vec![]), None, |_| None).as_deref(), Some("there is no node"));
     }
 
     #[test]
@@ -168,7 +158,7 @@ mod tests {
             (Waiting::Place(vec![]), "no worker offers the function resize; `quorla worker list` shows what they do"),
             (other_version, "no worker can take it now: another version of it (1)"),
         ] {
-            assert_eq!(words(waiting, Some("resize")).as_deref(), Some(expected));
+            assert_eq!(words(waiting, Some("resize"), |_| None).as_deref(), Some(expected));
         }
     }
 }

@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use quorla_client::codec::{decode_body, encode_body};
 use quorla_client::{
     AuditRequest, DefinitionRequest, KeyRequest, OverviewRequest, QueueRequest, Request, SecretRequest, StepRequest,
-    TokenRole, WorkerRequest,
+    TerminalRequest, TokenRole, WorkerRequest,
 };
 use serde::de::DeserializeOwned;
 
@@ -29,6 +29,8 @@ const MORE: &str = r#"
 {"Audit":"Start"}
 {"Overview":{"Questions":"stale"}}
 {"Overview":{"Activity":{"by_queue":true}}}
+{"Terminal":{"List":"stale"}}
+{"Terminal":{"Watch":{"job":"$ID","viewer":"$ID","attempt":0,"version":0,"read":"stale"}}}
 {"Secret":{"List":"stale"}}
 {"Secret":{"Remove":{"request_id":"$ID","name":"db"}}}
 {"DrainNode":{"request_id":"$ID","node":"n","draining":true,"leaves":true,"shrinks":false}}
@@ -47,13 +49,13 @@ const PERMITTED: &[(&str, &str)] = &[
         "wait_job job_info list_jobs resolve_prefix job_history job_logs explain_job wait_output array_status \
          queue_info list_queues list_steps list_agents agent_info agent_state check_definition list_definitions \
          definition_info definition_history due_times wait_events list_workers list_nodes node_info wait_node \
-         cluster_status list_stuck list_questions activity",
+         cluster_status list_stuck list_questions activity list_sessions wait_screen",
     ),
     (
         "admin operator client worker",
         "submit_job submit_jobs submit_graph wait_run cancel_job retry_job pause_job submit_array put_items \
          pause_queue limit_queue wait_step await_steps answer_question change_state apply_definition \
-         change_definition start_run publish_event list_secrets",
+         change_definition start_run publish_event list_secrets type_keys",
     ),
     ("admin worker", "open_worker wait_work report_work report_output close_worker write_output"),
     ("admin operator viewer", "members wait_content_hash authority list_tokens list_audit"),
@@ -121,6 +123,7 @@ fn the_table_is_tested_with_every_role_and_every_nested_request() {
         ("Secret(", variants::<SecretRequest>()),
         ("Audit(", variants::<AuditRequest>()),
         ("Overview(", variants::<OverviewRequest>()),
+        ("Terminal(", variants::<TerminalRequest>()),
     ] {
         let within = requests.iter().filter(|request| format!("{request:?}").starts_with(outer));
         // The nested variant follows the mark, the version and the outer variant.

@@ -1,5 +1,6 @@
 //! `[mcp]`: what AI assistants may do at `/mcp` without a person, and from which origins.
 
+use quorla_client::Approval;
 use url::Url;
 
 use super::Reader;
@@ -9,48 +10,32 @@ use crate::config::value;
 #[derive(Clone, PartialEq, Debug)]
 pub struct McpConfig {
     /// Which tools need a person's approval.
-    pub approval: McpApproval,
+    pub approval: Approval,
     /// The accepted values of the header `Origin`.
     pub origins: Vec<String>,
-}
-
-/// Which tools need a person's approval.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum McpApproval {
-    /// No tool.
-    None,
-    /// The tools that change or end something that exists.
-    Destructive,
-    /// All tools that change something.
-    Changes,
-}
-
-impl McpApproval {
-    pub(in crate::config) const fn as_str(self) -> &'static str {
-        match self {
-            Self::None => "none",
-            Self::Destructive => "destructive",
-            Self::Changes => "changes",
-        }
-    }
 }
 
 impl Reader<'_> {
     pub(super) fn mcp(&mut self) -> McpConfig {
         let text = self.text("mcp.approval", "none");
-        let known = [McpApproval::None, McpApproval::Destructive, McpApproval::Changes];
-        let approval = known.into_iter().find(|approval| approval.as_str() == text).unwrap_or_else(|| {
+        let approval = Approval::named(&text).unwrap_or_else(|| {
             self.invalid("mcp.approval", format!("{text:?} is not one of none, destructive and changes"));
-            McpApproval::Changes
+            Approval::Changes
         });
         let origins = self.optional("mcp.origins", value::list).unwrap_or_default();
         for origin in &origins {
-            if !Url::parse(origin).is_ok_and(|url| url.has_host() && url.path().len() <= 1 && !origin.ends_with('/')) {
+            if !Url::parse(origin).is_ok_and(|url| url.has_host() && is_origin(&url, origin)) {
                 self.invalid("mcp.origins", format!("{origin:?} is not an origin such as \"https://example.com\""));
             }
         }
         McpConfig { approval, origins }
     }
+}
+
+/// Browsers send an origin without a path, a query or the default port. Another spelling would never match.
+fn is_origin(url: &Url, text: &str) -> bool {
+    let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+    text.eq_ignore_ascii_case(&format!("{}://{}{port}", url.scheme(), url.host_str().unwrap_or_default()))
 }
 
 #[cfg(test)]

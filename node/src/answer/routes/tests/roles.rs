@@ -12,7 +12,7 @@ const PERMITTED: &[(&str, &str)] = &[
         "admin operator client worker viewer",
         "list_nodes get_node list_agents list_agent_keys get_agent get_agent_state get_array list_jobs get_job wait_for_job read_logs \
          explain_job get_job_history list_definitions get_definition get_definition_history list_due_times read_events \
-         list_workers list_queues get_queue get_cluster list_steps list_stuck",
+         list_workers list_queues get_queue get_cluster list_steps list_stuck list_sessions",
     ),
     (
         "admin operator client worker",

@@ -46,7 +46,7 @@ release: $(profile) ## the binary at target/release/quorla
 	@scripts/setup.sh program
 	@$(in_env) next=$$'\x1f'; flags="$${RUSTFLAGS:+$$(printf "%s$$next" $$RUSTFLAGS)}"; \
 	  export CARGO_ENCODED_RUSTFLAGS="$$flags-Cprofile-use=$$(realpath $(profile))$$next-Cllvm-args=-no-pgo-warn-mismatch"; \
-	  cargo build --workspace --release --bins
+	  RUSTC_WRAPPER=$$PWD/scripts/stable-symbols.sh cargo build --workspace --release --bins
 
 $(profile):
 	@mkdir -p $(target) && gunzip -c benches/release.profdata.gz > $@.part && mv $@.part $@

@@ -22,8 +22,9 @@ if [ -z "$profdata" ]; then
     profdata=$(compgen -G "$(rustc --print sysroot)/lib/rustlib/*/bin/llvm-profdata")
 fi
 
-# The very call of `make release`: the names of functions depend on it.
-RUSTFLAGS="-Cprofile-generate=$counts" CARGO_TARGET_DIR=$target cargo build --workspace --release --bins
+# The same call as in `make release`, so that functions have the same names.
+RUSTC_WRAPPER=$PWD/scripts/stable-symbols.sh RUSTFLAGS="-Cprofile-generate=$counts" CARGO_TARGET_DIR=$target \
+    cargo build --workspace --release --bins
 # Build scripts and macros were counted, too.
 rm -rf "$counts"
 

@@ -186,11 +186,12 @@ def test_only_a_recorded_session_reaches_the_disk(cluster: Cluster, window: Wind
 
 def test_an_assistant_reads_the_screen(cluster: Cluster, window: Window) -> None:
     start(window, "read")
+    meta = {"io.modelcontextprotocol/protocolVersion": "2026-07-28", "io.modelcontextprotocol/clientCapabilities": {}}
     call = {
         "jsonrpc": "2.0",
         "id": 1,
         "method": "tools/call",
-        "params": {"name": "output", "arguments": {"job": "read"}},
+        "params": {"name": "output", "arguments": {"job": "read"}, "_meta": meta},
     }
     said = subprocess.check_output(
         [PROGRAM or "", "mcp"], input=json.dumps(call) + "\n", env=cluster.environment(), text=True, timeout=PATIENCE

@@ -71,21 +71,21 @@ impl Pump {
         loop {
             let idle_at = self.terminal.active_at() + self.idle_timeout;
             tokio::select! {
-                            biased;
-                            () = &mut ended => break,
-                            () = self.terminal.resized.notified() => {
-                                let size = self.terminal.size();
-                                self.record(|_, at| Cast::resize(at, size)).await;
-                            }
-                            length = self.pty.read(&mut bytes) => self.take(&bytes[..length]).await,
-                            () = sleep(HELD_MAX), if self.mask.as_ref().is_some_and(Mask::holds_back) => self.release().await,
-                            () = sleep_until(idle_at), if on_idle.is_some() => {
-                                let has_passed = self.terminal.active_at().elapsed() >= self.idle_timeout;
-                                if let Some(on_idle) = on_idle.take_if(|_| has_passed) {
-            on_idle();
+                biased;
+                () = &mut ended => break,
+                () = self.terminal.resized.notified() => {
+                    let size = self.terminal.size();
+                    self.record(|_, at| Cast::resize(at, size)).await;
+                }
+                length = self.pty.read(&mut bytes) => self.take(&bytes[..length]).await,
+                () = sleep(HELD_MAX), if self.mask.as_ref().is_some_and(Mask::holds_back) => self.release().await,
+                () = sleep_until(idle_at), if on_idle.is_some() => {
+                    let has_passed = self.terminal.active_at().elapsed() >= self.idle_timeout;
+                    if let Some(on_idle) = on_idle.take_if(|_| has_passed) {
+                        on_idle();
+                    }
+                }
             }
-                            }
-                        }
         }
         for _ in 0..LAST_READS_MAX {
             let Some(length) = self.pty.read_now(&mut bytes) else { break };

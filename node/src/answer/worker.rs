@@ -106,7 +106,7 @@ impl Dispatch {
         bounded(attempt, &[("number of calls kept", keeps.as_ref().map_or(0, Vec::len), CALLS_KEPT_MAX)])
             .map_err(|error| error.hint("Name each call once, and all in one request."))?;
         let key = NodeKey::of_worker(worker.as_u128(), &principal);
-        self.note_progress(&key, progress);
+        self.note_progress(&key, self.desk(principal, worker).as_deref(), progress);
         // Older nodes can't read it in a command.
         let is_known = || self.consensus.inspect(|ledger| ledger.node_without(CALLS_WRITE).is_none());
         let ends = ends.into_iter().map(|end| {
@@ -203,17 +203,14 @@ impl Dispatch {
         self.workers.find(worker.as_u128(), &principal.0)
     }
 
-    /// Of calls that this worker has; what is said of others counts for nothing.
-    fn note_progress(&self, worker: &NodeKey, said: Vec<CallProgress>) {
-        if said.is_empty() {
-            return;
-        }
-        let held = |ledger: &Ledger| {
-            let place = ledger.node_by_key(worker)?;
-            let holds = |it: &CallProgress| place.held().get(&Fence(it.fence)) == Some(&it.job);
-            Some(said.into_iter().filter(holds).collect::<Vec<_>>())
+    /// Ignores calls that this worker does not have. Its desk may know a call before this replica does.
+    fn note_progress(&self, worker: &NodeKey, desk: Option<&Desk>, said: Vec<CallProgress>) {
+        let has = |call: &CallProgress| {
+            let fence = Fence(call.fence);
+            let held = |ledger: &Ledger| ledger.node_by_key(worker)?.held().get(&fence).copied();
+            desk.is_some_and(|desk| desk.has(call.job, fence)) || self.consensus.inspect(held) == Some(call.job)
         };
-        for CallProgress { job, fence, progress } in self.consensus.inspect(held).unwrap_or_default() {
+        for CallProgress { job, fence, progress } in said.into_iter().filter(has) {
             let quorla_client::Progress { permille, message } = progress;
             self.progress.note(job, Fence(fence), Progress { permille, message });
         }

@@ -104,6 +104,21 @@ impl Connection {
         self.link.pending.closed().is_none()
     }
 
+    /// How many datagrams have arrived. A server that runs answers every keep-alive, so this number keeps rising.
+    pub(crate) fn datagrams_received(&self) -> u64 {
+        self.link.quic.stats().udp_rx.datagrams
+    }
+
+    /// The current estimate of a round trip.
+    pub(crate) fn round_trip(&self) -> Duration {
+        self.link.quic.rtt()
+    }
+
+    /// Ends all exchanges as lost, and takes no new ones.
+    pub(crate) fn abandon(&self, reason: &str) {
+        self.link.pending.close(reason);
+    }
+
     /// Sends a body and waits for its answer.
     pub(crate) async fn exchange(&self, body: Bytes, lane: Lane, timeout: Duration) -> Result<Response, ExchangeError> {
         self.link.exchange(body, lane, timeout).await

@@ -3,6 +3,8 @@
 //! Callers read the current connection from a watch and ask the keeper only when it is gone or no help. While one
 //! asks, the others wait for the same answer: a cluster that is down is not dialled once per caller.
 
+mod successor;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
@@ -135,6 +137,7 @@ impl Task {
                     None => return,
                 },
                 () = tokio::time::sleep(pause.unwrap_or_default()), if pause.is_some() => self.look_around().await,
+                () = self.follow_successor() => {}
             }
         }
     }

@@ -32,7 +32,7 @@ pub const CLOSED_FOR_REVOCATION: u32 = 8;
 pub const CLOSED_FOR_TOKEN: u32 = 9;
 
 const IDLE_TIMEOUT: Duration = Duration::from_millis(2_000);
-const KEEP_ALIVE: Duration = Duration::from_millis(500);
+pub(crate) const KEEP_ALIVE: Duration = Duration::from_millis(500);
 const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 
 /// PEM in memory or in a file.

@@ -126,3 +126,26 @@ async fn a_node_without_a_quorum_is_left_for_one_that_has_it() {
     client.submit(JobRequest::new(["true"])).await.unwrap();
     assert_eq!(majority.seen().len(), 1);
 }
+
+#[tokio::test]
+async fn a_silent_leader_is_left_before_its_timeout_only_if_another_one_leads() {
+    for (is_replaced, reason) in [(true, "another node leads"), (false, "timed out")] {
+        let authority = Authority::new();
+        let (old, other) = (Server::start(&authority, accept_all), Server::start(&authority, accept_all));
+        other.follow(&old);
+        let mut options = options(&authority, &[&old, &other]);
+        options.rules.give_up_after_ms = 1;
+        options.try_timeout_ms = 60_000;
+        let client = Client::connect(options).await.unwrap();
+        old.fall_silent();
+        if is_replaced {
+            other.lead();
+        }
+        let lost = client.submit(JobRequest::new(["true"])).await.unwrap_err();
+        assert!(lost.to_string().contains(reason), "{lost}");
+        if is_replaced {
+            client.submit(JobRequest::new(["true"])).await.unwrap();
+        }
+        assert_eq!(other.seen_count(), usize::from(is_replaced));
+    }
+}

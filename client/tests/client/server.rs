@@ -118,6 +118,16 @@ impl Server {
         self.seen.lock().unwrap().len()
     }
 
+    /// Lets the greeting name this server as the leader.
+    pub(crate) fn lead(&self) {
+        self.follow(self);
+    }
+
+    /// Sends from another port from now on, so that clients get nothing from this server's address.
+    pub(crate) fn fall_silent(&self) {
+        self.endpoint.rebind(std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap()).unwrap();
+    }
+
     pub(crate) fn stop(&self) {
         self.endpoint.close(1_u32.into(), b"stopped by the test");
     }
@@ -218,7 +228,7 @@ impl Serve {
             node: self.address.clone(),
             principal: "client".into(),
             server_time_ms: 1_000_000_000,
-            is_leader: leader.is_none(),
+            is_leader: leader.as_ref().is_none_or(|leader| *leader == self.address),
             leader,
             addresses: self.nodes.lock().unwrap().clone(),
         }

@@ -48,8 +48,8 @@ const CHECKS_NAMES: bool = cfg!(debug_assertions);
 pub struct Growth {
     rows: &'static [Row],
     newest: u8,
-    /// The first row for each mark of a type, counted from 1; 0: none. Most types are found, or not, by one comparison.
-    first: [u8; MARKS],
+    /// For each mark of a type, the start and the end of the rows that have it. Most types have no row, and need no comparison.
+    spans: [(u8, u8); MARKS],
     /// Whether a row is about a variant.
     has_variants: bool,
 }
@@ -62,14 +62,13 @@ impl Growth {
     /// A table. It does not compile, in a `static`, if the versions of a row are out of order.
     #[must_use]
     pub const fn new(rows: &'static [Row]) -> Self {
-        let (mut newest, mut first, mut has_variants, mut row, mut number) = (1, [0; MARKS], false, 0, 0);
+        let (mut newest, mut spans, mut has_variants, mut row, mut number) = (1, [(0, 0); MARKS], false, 0, 0);
         while row < rows.len() {
             let owner = owner(rows[row].0);
             has_variants |= owner.len() < rows[row].0.len();
+            let (start, end) = spans[mark(owner)];
+            spans[mark(owner)] = (if end == 0 { number } else { start }, number + 1);
             number += 1;
-            if first[mark(owner)] == 0 {
-                first[mark(owner)] = number;
-            }
             let (mut last, mut member) = (2, 0);
             while member < rows[row].1.len() {
                 let since = rows[row].1[member].1;
@@ -80,7 +79,7 @@ impl Growth {
             }
             row += 1;
         }
-        Self { rows, newest, first, has_variants }
+        Self { rows, newest, spans, has_variants }
     }
 
     /// The version that brought the youngest member.
@@ -176,19 +175,19 @@ impl Past<'_> {
     /// What a type, or a variant of it, did not have yet, under the table's name for it.
     #[inline]
     fn young(&self, name: &str, variant: &str) -> Row {
-        match self.table.first[mark(name.as_bytes())] {
-            0 => NONE,
+        match self.table.spans[mark(name.as_bytes())] {
+            (_, 0) => NONE,
             _ if !variant.is_empty() && !self.table.has_variants => NONE,
-            first => self.look_up(usize::from(first) - 1, name, variant),
+            (start, end) => self.look_up(&self.table.rows[start.into()..end.into()], name, variant),
         }
     }
 
-    fn look_up(&self, first: usize, name: &str, variant: &str) -> Row {
+    fn look_up(&self, rows: &[Row], name: &str, variant: &str) -> Row {
         let named = |row: &&Row| match variant {
             "" => row.0 == name,
             _ => row.0.strip_prefix(name).and_then(|rest| rest.strip_prefix("::")) == Some(variant),
         };
-        let Some((owner, members)) = self.table.rows[first..].iter().find(named) else { return NONE };
+        let Some((owner, members)) = rows.iter().find(named) else { return NONE };
         (owner, &members[members.partition_point(|member| member.1 <= self.version)..])
     }
 
@@ -218,12 +217,12 @@ impl Past<'_> {
 }
 
 /// How many marks there are.
-const MARKS: usize = 128;
+const MARKS: usize = 1_024;
 
 /// A number for the name of a type. Few types share one.
 const fn mark(name: &[u8]) -> usize {
     match name {
-        [first, .., last] => (name.len() * 37 + *first as usize * 11 + *last as usize * 5) % MARKS,
+        [first, .., last] => (name.len() * 293 + *first as usize * 31 + *last as usize) % MARKS,
         _ => 0,
     }
 }

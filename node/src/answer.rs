@@ -47,6 +47,7 @@ mod worker;
 
 use std::{pin::pin, sync::Arc, time::Duration};
 
+use futures::future::{BoxFuture, FutureExt as _, ready};
 use quorla_actors::workers::Workers;
 use quorla_client::{Answered, ErrorBody, Operation, ReadLevel, Reply, Request, Response, WorkerRequest};
 use quorla_consensus::{Consensus, ProposeError};
@@ -274,9 +275,12 @@ impl Dispatch {
     }
 
     /// What waits for news of the cluster ends once there can be none here: another node may have some.
-    async fn do_in_touch(&self, caller: &Caller, request: Request) -> Result<(u64, Reply), ErrorBody> {
+    async fn do_in_touch(&self, caller: &Caller, mut request: Request) -> Result<(u64, Reply), ErrorBody> {
         let Operation { attempt, answered, .. } = request.operation();
-        let mut done = pin!(self.do_request(caller, request));
+        let mut done = pin!(async move {
+            self.admit(caller, &mut request).await?;
+            self.begin(caller, request).await
+        });
         if !matches!(answered, Answered::Within { needs_majority: true, .. }) {
             return done.await;
         }
@@ -300,71 +304,71 @@ impl Dispatch {
         Ok(())
     }
 
-    async fn do_request(&self, caller: &Caller, mut request: Request) -> Result<(u64, Reply), ErrorBody> {
-        self.admit(caller, &mut request).await?;
+    /// Each answer is boxed by itself. Otherwise every request would allocate and copy the size of the largest one.
+    fn begin<'d>(&'d self, caller: &'d Caller, request: Request) -> BoxFuture<'d, Result<(u64, Reply), ErrorBody>> {
         let principal = caller.principal;
         match request {
-            Request::Hello(hello) => self.welcome(caller, &hello),
-            Request::Submit(submit) => self.submit(principal, *submit).await,
-            Request::Run(submit) => self.run(principal, *submit).await,
-            Request::SubmitMany(submits) => self.submit_many(principal, submits).await,
-            Request::Wait(wait) => self.wait(wait).await,
-            Request::Info(query) => self.info(query).await,
-            Request::List(query) => self.list(query).await,
-            Request::ResolvePrefix(query) => self.resolve(query).await,
-            Request::Cancel(cancel) => self.cancel(principal, cancel).await,
-            Request::Retry(retry) => self.retry(principal, retry).await,
-            Request::History(query) => self.history(query).await,
-            Request::Logs(query) => self.logs(query).await,
-            Request::Nodes(level) => self.nodes(level).await,
-            Request::Status => self.status().await,
-            Request::MarkContentHash(_) => self.mark_content_hash().await,
-            Request::ContentHash(query) => self.content_hash(query).await,
-            Request::Explain(query) => self.explain(query).await,
-            Request::DrainNode(asked) => self.drain(caller, asked).await,
-            Request::WaitForNode(wait) => self.wait_for_node(wait).await,
-            Request::Follow(query) => self.follow_output(query).await,
-            Request::SubmitArray(submit) => self.submit_array(principal, *submit).await,
-            Request::PutItems(put) => self.put_items(principal, put).await,
-            Request::ArrayStatus(query) => self.array_status(query).await,
-            Request::PauseJob(asked) => self.pause_job(principal, asked).await,
-            Request::PauseQueue(asked) => self.pause_queue(principal, asked).await,
-            Request::Queues(query) => self.queues(query).await,
-            Request::Queue(request) => self.answer_queue(principal, request).await,
-            Request::Step(request) => self.answer_step(caller, request).await,
-            Request::Definition(request) => Box::pin(self.answer_definition(caller, request)).await,
-            Request::SubmitGraph(graph) => self.submit_graph(principal, graph).await,
-            Request::Secret(request) => Box::pin(self.answer_secret(principal, request)).await,
-            Request::Audit(request) => Box::pin(self.answer_audit(principal, request)).await,
-            Request::Key(request) => self.answer_key(principal, request).await,
-            Request::Overview(request) => Box::pin(self.answer_overview(request)).await,
-            Request::Terminal(request) => Box::pin(self.answer_terminal(caller, request)).await,
-            Request::Worker(WorkerRequest::Write(asked)) => self.write_output(caller, asked).await,
-            Request::NodeInfo(query) => self.node_info(query).await,
-            Request::LabelNode(asked) => self.label(principal, asked).await,
-            Request::Trust(shown) => self.trusted(caller, shown).await,
-            Request::RenewCertificate(shown) => self.renew_certificate(caller, &shown).await,
-            Request::Authority => self.authority().await,
-            Request::RotateAuthority(asked) => self.rotate_authority(principal, asked).await,
-            Request::AbortRotation => self.abort_rotation(principal).await,
-            Request::RevokeKey(asked) => self.revoke_key(principal, asked).await,
-            Request::CreateToken(asked) => self.create_token(caller, asked).await,
-            Request::Tokens => self.tokens().await,
-            Request::RevokeToken(asked) => self.revoke_token(principal, asked).await,
-            Request::Join(asked) => self.join(principal, asked).await,
-            Request::Members => self.members_seen(),
-            Request::SetVoters(asked) => self.set_voters(principal, asked).await,
-            Request::TransferLeader(to) => self.transfer_leader(to).await,
-            Request::RemoveNode(asked) => self.remove_node(principal, asked).await,
-            Request::CopyLedger => self.copy_ledger().await,
-            Request::ReadCopy(query) => self.read_copy(query).await,
-            Request::Events(query) => self.events(query).await,
-            Request::OpenWorker(asked) => self.open_worker(principal, *asked).await,
-            Request::TakeWork(asked) => self.take_work(principal, asked).await,
-            Request::ReportWork(asked) => self.report_work(principal, asked).await,
-            Request::ReportOutput(asked) => self.report_output(principal, asked),
-            Request::CloseWorker(worker) => self.close_worker(principal, worker).await,
-            Request::Workers(level) => self.list_workers(level).await,
+            Request::Hello(hello) => ready(self.welcome(caller, &hello)).boxed(),
+            Request::Submit(submit) => self.submit(principal, *submit).boxed(),
+            Request::Run(submit) => self.run(principal, *submit).boxed(),
+            Request::SubmitMany(submits) => self.submit_many(principal, submits).boxed(),
+            Request::Wait(wait) => self.wait(wait).boxed(),
+            Request::Info(query) => self.info(query).boxed(),
+            Request::List(query) => self.list(query).boxed(),
+            Request::ResolvePrefix(query) => self.resolve(query).boxed(),
+            Request::Cancel(cancel) => self.cancel(principal, cancel).boxed(),
+            Request::Retry(retry) => self.retry(principal, retry).boxed(),
+            Request::History(query) => self.history(query).boxed(),
+            Request::Logs(query) => self.logs(query).boxed(),
+            Request::Nodes(level) => self.nodes(level).boxed(),
+            Request::Status => self.status().boxed(),
+            Request::MarkContentHash(_) => self.mark_content_hash().boxed(),
+            Request::ContentHash(query) => self.content_hash(query).boxed(),
+            Request::Explain(query) => self.explain(query).boxed(),
+            Request::DrainNode(asked) => self.drain(caller, asked).boxed(),
+            Request::WaitForNode(wait) => self.wait_for_node(wait).boxed(),
+            Request::Follow(query) => self.follow_output(query).boxed(),
+            Request::SubmitArray(submit) => self.submit_array(principal, *submit).boxed(),
+            Request::PutItems(put) => self.put_items(principal, put).boxed(),
+            Request::ArrayStatus(query) => self.array_status(query).boxed(),
+            Request::PauseJob(asked) => self.pause_job(principal, asked).boxed(),
+            Request::PauseQueue(asked) => self.pause_queue(principal, asked).boxed(),
+            Request::Queues(query) => self.queues(query).boxed(),
+            Request::Queue(request) => self.answer_queue(principal, request).boxed(),
+            Request::Step(request) => self.answer_step(caller, request).boxed(),
+            Request::Definition(request) => self.answer_definition(caller, request).boxed(),
+            Request::SubmitGraph(graph) => self.submit_graph(principal, graph).boxed(),
+            Request::Secret(request) => self.answer_secret(principal, request).boxed(),
+            Request::Audit(request) => self.answer_audit(principal, request).boxed(),
+            Request::Key(request) => self.answer_key(principal, request).boxed(),
+            Request::Overview(request) => self.answer_overview(request).boxed(),
+            Request::Terminal(request) => self.answer_terminal(caller, request).boxed(),
+            Request::Worker(WorkerRequest::Write(asked)) => self.write_output(caller, asked).boxed(),
+            Request::NodeInfo(query) => self.node_info(query).boxed(),
+            Request::LabelNode(asked) => self.label(principal, asked).boxed(),
+            Request::Trust(shown) => self.trusted(caller, shown).boxed(),
+            Request::RenewCertificate(shown) => async move { self.renew_certificate(caller, &shown).await }.boxed(),
+            Request::Authority => self.authority().boxed(),
+            Request::RotateAuthority(asked) => self.rotate_authority(principal, asked).boxed(),
+            Request::AbortRotation => self.abort_rotation(principal).boxed(),
+            Request::RevokeKey(asked) => self.revoke_key(principal, asked).boxed(),
+            Request::CreateToken(asked) => self.create_token(caller, asked).boxed(),
+            Request::Tokens => self.tokens().boxed(),
+            Request::RevokeToken(asked) => self.revoke_token(principal, asked).boxed(),
+            Request::Join(asked) => self.join(principal, asked).boxed(),
+            Request::Members => ready(self.members_seen()).boxed(),
+            Request::SetVoters(asked) => self.set_voters(principal, asked).boxed(),
+            Request::TransferLeader(to) => self.transfer_leader(to).boxed(),
+            Request::RemoveNode(asked) => self.remove_node(principal, asked).boxed(),
+            Request::CopyLedger => self.copy_ledger().boxed(),
+            Request::ReadCopy(query) => self.read_copy(query).boxed(),
+            Request::Events(query) => self.events(query).boxed(),
+            Request::OpenWorker(asked) => self.open_worker(principal, *asked).boxed(),
+            Request::TakeWork(asked) => self.take_work(principal, asked).boxed(),
+            Request::ReportWork(asked) => self.report_work(principal, asked).boxed(),
+            Request::ReportOutput(asked) => ready(self.report_output(principal, asked)).boxed(),
+            Request::CloseWorker(worker) => self.close_worker(principal, worker).boxed(),
+            Request::Workers(level) => self.list_workers(level).boxed(),
         }
     }
 

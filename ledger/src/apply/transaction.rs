@@ -23,6 +23,8 @@ use crate::{
 const PRESENT: Vec<u8> = Vec::new();
 /// Domain of the chain's digests.
 const CHAIN_CONTEXT: &str = "quorla ledger chain v1";
+/// What the chain covers of a change besides its key and value: both lengths, and whether there is a value.
+const COVER_BYTES: usize = 17;
 
 pub(crate) struct Transaction<'l, R> {
     ledger: &'l mut Ledger,
@@ -231,6 +233,8 @@ impl<'l, R: Records> Transaction<'l, R> {
         let meta = &mut self.ledger.meta;
         // In one piece, for blake3 hashes many of its chunks at once.
         let mut covered = codec::encode(meta);
+        let bytes = self.changes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len));
+        covered.reserve(bytes.map(|bytes| bytes + COVER_BYTES).sum());
         for (key, value) in &self.changes {
             cover(&mut covered, key);
             cover(&mut covered, value.as_deref().unwrap_or(&[]));

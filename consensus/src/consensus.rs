@@ -21,7 +21,7 @@ use crate::ledger_time::LedgerTime;
 use crate::log_store::LogStore;
 use crate::membership::Admissions;
 use crate::network::serve::{Raft, Server};
-use crate::network::{Factory, Links, Matched};
+use crate::network::{Confirmed, Factory, Links, Matched};
 use crate::owner;
 use crate::proposer::{Lane, Proposer};
 use crate::rounds::Rounds;
@@ -91,12 +91,13 @@ impl Consensus {
             generation,
             storage: Arc::downgrade(&storage),
             matched: Matched::default(),
+            confirmed: Confirmed::default(),
         });
         let raft = start_raft(&tuning, group, &links, &opened).await?;
         links.matched.follow(&raft);
         let server = Server { raft: raft.clone(), links: Arc::clone(&links), state: opened.state.clone() };
         let cut_off = watch::Sender::new(false);
-        let router = Router::new(&raft, Arc::clone(&time), tuning.silence_ms_max(), cut_off.subscribe());
+        let router = Router::new(&raft, Arc::clone(&time), tuning.silence_ms_max, cut_off.subscribe());
         let proposer = Proposer::new(&tuning);
         let rounds = Arc::new(Rounds::default());
         let (status_sender, status) = watch::channel(Status { raft_id, ..Status::default() });

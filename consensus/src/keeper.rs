@@ -118,7 +118,7 @@ impl Keeper {
 
     /// On the leader: how far the others are, and which of them get nowhere.
     fn progress(&mut self, metrics: &RaftMetrics) -> Vec<MemberProgress> {
-        let (now_ms, silence_ms) = (self.consensus.time().boot_ms(), self.tuning.silence_ms_max());
+        let (now_ms, silence_ms) = (self.consensus.time().boot_ms(), self.tuning.silence_ms_max);
         let sights = picture::sights(metrics, now_ms);
         let strides = self.strides.look(metrics.current_term, now_ms, &sights);
         let last_index = metrics.last_log_index.unwrap_or(0);

@@ -27,11 +27,13 @@ use crate::transport::{Channel, Duplex, Peer, Transport, TransportError, broken}
 use crate::types::{Entry, LogId, Member, TypeConfig, Vote};
 
 mod append;
+mod confirmed;
 pub(crate) mod envelope;
 mod matched;
 pub(crate) mod serve;
 mod snapshot;
 
+pub(crate) use confirmed::Confirmed;
 use envelope::{Envelope, Kind};
 pub(crate) use matched::Matched;
 
@@ -49,6 +51,7 @@ pub(crate) struct Links {
     /// Not kept open by a link that openraft has not let go of yet.
     pub(crate) storage: Weak<Storage>,
     pub(crate) matched: Matched,
+    pub(crate) confirmed: Confirmed,
 }
 
 impl Links {
@@ -175,11 +178,15 @@ impl Link {
         patience: Duration,
     ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
         let body = append::encode(request).map_err(|error| codec_error(&error))?;
+        let round = self.links.confirmed.newest();
         let answer = self.ask(Kind::Append, &body, patience).await?;
         let response: AppendEntriesResponse<TypeConfig> =
             codec::decode(&answer).map_err(|error| codec_error(&error))?;
         if let Some(lacking) = request.prev_log_id.filter(|_| response.is_conflict()) {
             self.links.matched.check_lack(self.peer.raft_id, &lacking)?;
+        }
+        if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+            self.links.confirmed.note(request.vote.leader_id, self.peer.raft_id, round);
         }
         Ok(response)
     }

@@ -76,8 +76,8 @@ impl Proposer {
             in_flight_max: tuning.entries_in_flight_max,
             paused: AtomicBool::new(false),
             timeout: Duration::from_millis(tuning.propose_timeout_ms),
-            astray_max: Duration::from_millis(tuning.election_timeout_ms_max),
-            silence_max: Duration::from_millis(tuning.silence_ms_max()),
+            astray_max: Duration::from_millis(tuning.election_timeout_ms),
+            silence_max: Duration::from_millis(tuning.silence_ms_max),
         })
     }
 

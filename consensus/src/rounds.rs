@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use openraft::ReadPolicy;
+use openraft::raft::linearizable_read::LinearizerOption;
 use tokio::sync::{Notify, oneshot, watch};
 
 use crate::error::NotLeader;
@@ -99,7 +100,7 @@ impl RoundRunner {
             return self.rounds.wake.notified().await;
         }
         match self.router.route() {
-            Route::Local(_) => answer(waiting, &self.local().await),
+            Route::Local(leader) => answer(waiting, &self.local(leader).await),
             Route::Remote(peer, leader) => {
                 let refusal = Err(NotLeader { leader: Some(peer.clone()) });
                 let (here, anywhere): (Vec<Waiting>, Vec<Waiting>) =
@@ -115,11 +116,17 @@ impl RoundRunner {
         }
     }
 
-    async fn local(&mut self) -> Answer {
-        match tokio::time::timeout(PATIENCE, self.raft.get_read_linearizer(ReadPolicy::ReadIndex)).await {
-            Ok(Ok(linearizer)) => Ok(linearizer.read_log_id().index()),
-            Ok(Err(_)) | Err(_) => Err(NotLeader { leader: self.router.leader() }),
-        }
+    async fn local(&mut self, leader: LeaderId) -> Answer {
+        let (raft, confirmed, voters) = (&self.raft, &self.links.confirmed, self.router.voters());
+        let round = async move {
+            let round = confirmed.begin();
+            let option = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(PATIENCE);
+            let linearizer = raft.get_read_linearizer(option).await.ok()?;
+            confirmed.wait(leader, round, &voters).await;
+            Some(linearizer.read_log_id().index())
+        };
+        let index = tokio::time::timeout(PATIENCE, round).await.ok().flatten();
+        index.ok_or_else(|| NotLeader { leader: self.router.leader() })
     }
 
     async fn remote(&mut self, peer: &Peer, leader: LeaderId) -> Option<u64> {

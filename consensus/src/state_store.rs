@@ -25,11 +25,14 @@ mod apply;
 mod content_hash;
 mod database;
 mod install;
+mod last_keys;
 mod manifest;
 mod owned_snapshot;
+mod rebuild;
 mod recent;
 mod shelf;
 mod view;
+mod walk;
 
 pub use content_hash::ContentHash;
 pub(crate) use database::StateDb;
@@ -74,6 +77,7 @@ pub(crate) struct Shared {
 pub(crate) struct Hot {
     pub(crate) ledger: Ledger,
     pub(crate) database: Arc<StateDb>,
+    last_keys: last_keys::LastKeys,
     pub(crate) applied: Option<LogId>,
     pub(crate) membership: StoredMembership,
 }
@@ -102,7 +106,7 @@ impl StateStore {
     /// Opens the current database, rebuilds the hot state from it, and deletes what crashes left behind. Blocks.
     pub(crate) fn open(options: StateOptions) -> Result<Self, StateError> {
         let database = database::open_current(&options)?;
-        let hot = install::rebuild(&options, Arc::new(database))?;
+        let hot = rebuild::rebuild(&options, Arc::new(database))?;
         let shelf = Shelf::open(&options.directory.join("snapshots"))?;
         shelf.drop_damaged_beyond(hot.applied);
         let applied = watch::Sender::new(hot.applied.map_or(0, |applied| applied.index));

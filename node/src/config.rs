@@ -170,7 +170,7 @@ pub struct GossipConfig {
 pub struct RaftConfig {
     /// Pause between the leader's heartbeats.
     pub heartbeat: Duration,
-    /// Shortest silence after which a follower stands for election; the longest is twice that.
+    /// An election starts after about 1.5 times this without a heartbeat.
     pub election_timeout: Duration,
     /// Bytes of log after which a snapshot is built (R6).
     pub snapshot_every_bytes: u64,

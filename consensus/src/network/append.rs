@@ -10,6 +10,7 @@ use bytes::{Buf, Bytes};
 use futures::{Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError};
 use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
+use tokio::time::{Instant, timeout_at};
 
 use super::envelope::Kind;
 use super::{AppendStream, Links, RpcError, codec_error, network_error};
@@ -21,6 +22,8 @@ use crate::types::{Entry, LogId, TypeConfig, Vote};
 const ENTRY_HEAD_BYTES: usize = 12;
 /// A follower that leaves requests unanswered for so long is taken for gone.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
+/// How long a request without entries is delayed.
+const COMMIT_DELAY: Duration = Duration::from_millis(1);
 
 /// The small fields of a request, in front of its entries.
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -114,19 +117,35 @@ async fn send_all<S>(
     links: Arc<Links>,
     peer: u64,
     mut sink: Box<dyn FrameSink>,
-    mut requests: S,
+    requests: S,
     sent: Arc<AtomicU64>,
 ) -> Result<(), RpcError>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin,
 {
-    while let Some(request) = requests.next().await {
+    let mut requests = requests.fuse();
+    while let Some(request) = next_worth_sending(&mut requests).await {
         let body = encode(&request).map_err(|error| codec_error(&error))?;
         let frame = links.envelope(peer, Kind::Append).seal(&body);
         sent.fetch_add(1, Ordering::Relaxed);
         sink.send(frame).await.map_err(|error| network_error(&error))?;
     }
     sink.finish().await.map_err(|error| network_error(&error))
+}
+
+/// A request without entries only tells the follower what is committed, and so does the next one. It is therefore held for a
+/// moment, and left out if another request follows. That halves the messages of a busy leader.
+async fn next_worth_sending(
+    requests: &mut (impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin),
+) -> Option<AppendEntriesRequest<TypeConfig>> {
+    let mut request = requests.next().await?;
+    let until = Instant::now() + COMMIT_DELAY;
+    while request.entries.is_empty()
+        && let Ok(Some(next)) = timeout_at(until, requests.next()).await
+    {
+        request = next;
+    }
+    Some(request)
 }
 
 struct Answers {
@@ -174,6 +193,35 @@ impl Answers {
                 Some((Ok(result), Some(answers)))
             }
             Err(error) => Some((Err(error), None)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::stream;
+    use openraft::EntryPayload;
+
+    use super::*;
+    use crate::types::LeaderId;
+
+    /// A request that commits this index, with or without an entry.
+    fn request(commit: u64, has_entry: bool) -> AppendEntriesRequest<TypeConfig> {
+        let leader_id = LeaderId { term: 1, node_id: 1 };
+        let log_id = LogId { leader_id, index: commit };
+        let entries = has_entry.then_some(Entry { log_id, payload: EntryPayload::Blank }).into_iter().collect();
+        let vote = Vote { leader_id, committed: true };
+        AppendEntriesRequest { vote, prev_log_id: None, entries, leader_commit: Some(log_id) }
+    }
+
+    #[tokio::test]
+    async fn a_commit_is_sent_alone_only_if_no_entry_follows() {
+        let requests = [(1, true), (2, false), (3, true), (4, true), (5, false), (6, false)];
+        let requests = stream::iter(requests.map(|(commit, has_entry)| request(commit, has_entry)));
+        let mut requests = requests.chain(stream::pending());
+        for expected in [1, 3, 4, 6] {
+            let sent = next_worth_sending(&mut requests).await.unwrap();
+            assert_eq!(sent.leader_commit.unwrap().index, expected);
         }
     }
 }

@@ -18,6 +18,7 @@ use rocksdb::{DB, WriteBatch};
 use tokio::time::Instant;
 
 use super::database::Applied;
+use super::last_keys::LastKeys;
 use super::{Hot, Shared, StateDb};
 use crate::codec;
 use crate::failpoints;
@@ -25,6 +26,9 @@ use crate::fatal::Fatal;
 use crate::keys::{self, GroupId};
 use crate::metrics;
 use crate::types::{Entry, Payload, Replies, StoredMembership, TypeConfig};
+
+/// What a record takes in a batch besides its ledger key and its value, at most: kind, group and two lengths.
+const RECORD_BYTES_MORE: usize = 13;
 
 /// What one entry did to the hot state, to be written.
 #[derive(Default)]
@@ -39,11 +43,15 @@ struct Done {
 struct WrittenRecords<'a> {
     rocks: &'a DB,
     group: GroupId,
+    last_keys: &'a LastKeys,
     failed: RefCell<Option<String>>,
 }
 
 impl Records for WrittenRecords<'_> {
     fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
+        if !self.last_keys.may_have(key) {
+            return None;
+        }
         match self.rocks.get(keys::state(self.group, key)) {
             Ok(value) => value,
             Err(error) => {
@@ -95,7 +103,9 @@ impl Shared {
         let batch = Batch::parse(&payload.0).map_err(|error| self.refuse_batch(index, error))?;
         let applied = self.run_ledger(&LedgerEntry { index, batch }, hot)?;
         self.heed_signals(index, &applied)?;
-        let mut batch = WriteBatch::default();
+        hot.last_keys.note_all(&applied.changes);
+        let bytes = applied.changes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len));
+        let mut batch = WriteBatch::with_capacity_bytes(bytes.map(|bytes| bytes + RECORD_BYTES_MORE).sum());
         let mut whole = Vec::new();
         for (key, value) in &applied.changes {
             keys::write_state(&mut whole, self.options.group, key);
@@ -109,9 +119,9 @@ impl Shared {
     }
 
     fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot) -> io::Result<LedgerApplied> {
-        let Hot { ledger, database, .. } = hot;
+        let Hot { ledger, database, last_keys, .. } = hot;
         let group = self.options.group;
-        let records = WrittenRecords { rocks: database.rocks(), group, failed: RefCell::new(None) };
+        let records = WrittenRecords { rocks: database.rocks(), group, last_keys, failed: RefCell::new(None) };
         let outcome = catch_unwind(AssertUnwindSafe(|| ledger.apply(entry, &records)));
         if let Some(reason) = records.failed.take() {
             return Err(self.options.fatal.state("read a record of", reason));

@@ -15,7 +15,7 @@ use crate::codec::{self, CodecError};
 use crate::damage::is_damage;
 use crate::fatal::{Fatal, FatalSignal};
 use crate::keys::{self, GroupId};
-use crate::log_store::{quiet_options, read_all};
+use crate::log_store::quiet_options;
 use crate::sealed;
 use crate::types::{LogId, StoredMembership};
 
@@ -270,16 +270,14 @@ fn generations(directory: &Path) -> Result<Vec<PathBuf>, StateError> {
     Ok(found)
 }
 
-/// Opens a generation for reading and writing.
+/// Opens a generation for reading and writing. Its blocks are checked by the rebuild.
 pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<StateDb, StateError> {
     let path = generation_path(&options.directory, current.generation);
     let is_there = |path: &Path| path.try_exists().map_err(StateError::io("look for", path));
     if options.was_started && is_there(&path)? && !is_there(&path.join(CURRENT))? {
         return Err(StateError::Incomplete { path, missing: CURRENT });
     }
-    let opened = DB::open(&rocks_options(options), &path);
-    let rocks = opened.and_then(|rocks| read_all(&rocks, |_, _| ()).map(|()| rocks));
-    let rocks = rocks.map_err(StateError::rocks("open", &path))?;
+    let rocks = DB::open(&rocks_options(options), &path).map_err(StateError::rocks("open", &path))?;
     let fatal = options.fatal.clone();
     Ok(StateDb { rocks: Some(rocks), path, current, fatal, doomed: AtomicBool::new(false) })
 }

@@ -7,12 +7,12 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use quorla_ledger::Ledger;
 use tokio::time::Instant;
 
 use super::database::{self, CurrentState};
+use super::rebuild::rebuild;
 use super::shelf::{remove, sync_files};
-use super::{Hot, KeptSnapshot, Manifest, Shared, StateDb, StateError, StateOptions, View};
+use super::{KeptSnapshot, Manifest, Shared, StateError};
 use crate::failpoints;
 use crate::metrics;
 use crate::types::SnapshotMeta;
@@ -73,24 +73,4 @@ fn link(from: &Path, to: &Path) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::CrossesDevices => fs::copy(from, to).map(|_| ()),
         linked => linked,
     }
-}
-
-/// The hot state of a database: what the ledger makes of its tables.
-pub(super) fn rebuild(options: &StateOptions, database: Arc<StateDb>) -> Result<Hot, StateError> {
-    let applied = database.applied(options.group)?;
-    let ledger_error = |reason: String| StateError::Ledger { path: database.path().to_path_buf(), reason };
-    let ledger = if applied.log_id.is_none() {
-        Ledger::founding(options.defect)
-    } else {
-        // It was read a moment ago, so this error may be temporary.
-        let view = View::new(Arc::clone(&database), options.group)
-            .map_err(|error| StateError::io("read", database.path())(io::Error::other(error)))?;
-        // Before anything else of it is read: it is not damaged, and must not be taken for that.
-        let (found, known) = (Ledger::command_version_of(&view).unwrap_or(0), options.defect.command_version());
-        if found > known {
-            return Err(StateError::NewerCommands { path: database.path().to_path_buf(), found, known });
-        }
-        Ledger::rebuild_with(&view, options.defect).map_err(|error| ledger_error(error.to_string()))?
-    };
-    Ok(Hot { ledger, applied: applied.log_id, membership: applied.membership, database })
 }

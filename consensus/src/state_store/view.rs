@@ -5,11 +5,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorla_ledger::ledger::Changes;
 use quorla_ledger::{Records, Tables};
-use rocksdb::{Direction, IteratorMode, ReadOptions};
+use rocksdb::Direction;
 
 use super::StateDb;
 use super::owned_snapshot::OwnedSnapshot;
 use super::recent::Recent;
+use super::walk::{self, Span};
 use crate::keys::{self, GroupId};
 
 /// A failed read of the state.
@@ -115,7 +116,7 @@ impl View {
     /// # Errors
     /// When the database can't be read.
     pub fn scan(&self, prefix: &[u8], visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>) -> Result<(), ViewError> {
-        self.walk(prefix, prefix, Direction::Forward, visit)
+        self.walk(Span::of(prefix), Direction::Forward, visit)
     }
 
     /// As `scan`, beginning at `from`, which itself begins with `prefix`.
@@ -128,7 +129,7 @@ impl View {
         from: &[u8],
         visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ViewError> {
-        self.walk(prefix, from, Direction::Forward, visit)
+        self.walk(Span::of(prefix).from(from), Direction::Forward, visit)
     }
 
     /// As `scan`, from the largest key down; with `below`, only keys smaller than it.
@@ -139,12 +140,25 @@ impl View {
         &self,
         prefix: &[u8],
         below: Option<&[u8]>,
-        mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+        visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ViewError> {
-        let from = below.map_or_else(|| after(prefix), <[u8]>::to_vec);
-        self.walk(prefix, &from, Direction::Reverse, |key, value| {
-            if below == Some(key) { ControlFlow::Continue(()) } else { visit(key, value) }
-        })
+        self.walk(Span::of(prefix).below(below), Direction::Reverse, visit)
+    }
+
+    /// As `scan`, from the key `low` up to, but without, the key `high`. With `is_reverse`, the largest key comes first.
+    ///
+    /// # Errors
+    /// When the database can't be read.
+    pub fn scan_between(
+        &self,
+        prefix: &[u8],
+        low: &[u8],
+        high: Option<&[u8]>,
+        is_reverse: bool,
+        visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), ViewError> {
+        let direction = if is_reverse { Direction::Reverse } else { Direction::Forward };
+        self.walk(Span::of(prefix).from(low).below(high), direction, visit)
     }
 
     fn unreadable(&self, error: &rocksdb::Error) -> ViewError {
@@ -153,49 +167,14 @@ impl View {
 
     fn walk(
         &self,
-        prefix: &[u8],
-        from: &[u8],
+        span: Span,
         direction: Direction,
-        mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+        visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ViewError> {
-        let from = keys::state(self.group, from);
-        let is_reverse = matches!(direction, Direction::Reverse);
-        let mut options = ReadOptions::default();
-        options.set_readahead_size(256 << 10);
-        let items = self.snapshot.snapshot().iterator_opt(IteratorMode::From(&from, direction), options);
-        for item in items {
-            let (key, value) = item.map_err(|error| self.unreadable(&error))?;
-            let Some(key) = keys::ledger(self.group, &key) else {
-                // Above the last table in reverse lies nothing of ours to skip but our own records.
-                if is_reverse && key.starts_with(&self.group.0.to_be_bytes()) {
-                    continue;
-                }
-                break;
-            };
-            if !key.starts_with(prefix) {
-                if is_reverse && key > prefix {
-                    continue;
-                }
-                break;
-            }
-            if visit(key, &value).is_break() {
-                break;
-            }
-        }
-        Ok(())
+        let Some(options) = span.options(self.group) else { return Ok(()) };
+        let records = self.snapshot.snapshot().raw_iterator_opt(options);
+        walk::walk(records, direction, visit).map_err(|error| self.unreadable(&error))
     }
-}
-
-/// The smallest key after everything with this prefix.
-fn after(prefix: &[u8]) -> Vec<u8> {
-    let mut end = prefix.to_vec();
-    while let Some(last) = end.pop() {
-        if last < u8::MAX {
-            end.push(last + 1);
-            return end;
-        }
-    }
-    vec![u8::MAX]
 }
 
 impl Records for View {

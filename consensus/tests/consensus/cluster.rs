@@ -51,8 +51,8 @@ impl Clock for TestClock {
 pub fn fast() -> Tuning {
     Tuning {
         heartbeat_ms: 100,
-        election_timeout_ms_min: 400,
-        election_timeout_ms_max: 800,
+        election_timeout_ms: 800,
+        silence_ms_max: 3_200,
         propose_timeout_ms: 8_000,
         ..Tuning::default()
     }

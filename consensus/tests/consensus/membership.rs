@@ -182,7 +182,7 @@ async fn a_change_that_its_leader_left_half_done_is_ended_by_the_next() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_silent_member_is_told_from_an_idle_one() {
-    let tuning = Tuning { dead_after_ms: 1_000, election_timeout_ms_max: 500, ..fast() };
+    let tuning = Tuning { dead_after_ms: 1_000, silence_ms_max: 2_000, ..fast() };
     let mut cluster = Cluster::of(3, tuning).await;
     let leader = cluster.position_of(cluster.leader().await);
     let (idle, silent) = ((leader + 1) % 3, (leader + 2) % 3);

@@ -41,6 +41,16 @@ pub(super) struct Span {
     pub(super) order: ListOrder,
 }
 
+impl Span {
+    /// Truncates the span after the id `last`, if there is one.
+    pub(super) fn until(&self, last: Option<u128>) -> Self {
+        match self.order {
+            ListOrder::Newest => Self { low: last.unwrap_or(self.low), ..*self },
+            ListOrder::Oldest => Self { high: last.and_then(|last| last.checked_add(1)).or(self.high), ..*self },
+        }
+    }
+}
+
 type Read<T> = Result<T, ErrorBody>;
 
 impl Reading {
@@ -259,14 +269,8 @@ impl Reading {
     fn within(&self, table: Table, span: &Span, mut visit: impl FnMut(&[u8]) -> ControlFlow<()>) -> Read<()> {
         let (prefix, key) = (table.prefix(), |id: u128| [table.prefix().as_slice(), &id.to_be_bytes()].concat());
         let (low, high) = (key(span.low), span.high.map(key));
-        let mut inside = |key: &[u8], value: &[u8]| {
-            let is_inside = key >= low.as_slice() && high.as_deref().is_none_or(|high| key < high);
-            if is_inside { visit(value) } else { ControlFlow::Break(()) }
-        };
-        let walked = match span.order {
-            ListOrder::Newest => self.view.scan_back(&prefix, high.as_deref(), &mut inside),
-            ListOrder::Oldest => self.view.scan_from(&prefix, &low, &mut inside),
-        };
+        let is_reverse = span.order == ListOrder::Newest;
+        let walked = self.view.scan_between(&prefix, &low, high.as_deref(), is_reverse, |_, value| visit(value));
         walked.map_err(|error| unreadable(&error))
     }
 

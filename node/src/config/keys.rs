@@ -36,7 +36,7 @@ pub const KEYS: &[Key] = &[
     key("gossip.interval", "1s", "the pause between gossip rounds"),
     key("gossip.suspect_after", "5s", "the silence after which a member is not shown as live"),
     key("raft.heartbeat", "250ms", "the pause between the leader's heartbeats"),
-    key("raft.election_timeout", "600ms", "the shortest silence before an election; the longest is twice that"),
+    key("raft.election_timeout", "600ms", "an election starts after about 1.5 times this without a heartbeat"),
     key("raft.snapshot_every", "64MiB", "the bytes of log after which a snapshot is built"),
     key("lease.ttl", "10s", "how long attempts go on without a renewed lease"),
     key("lease.skew", "1s", "the allowance for clocks of different speed when a lease lapses"),

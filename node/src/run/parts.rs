@@ -106,8 +106,8 @@ pub(super) fn group_settings(config: &Config, storage: Arc<Storage>, own: &Membe
     let election = millis(config.raft.election_timeout);
     let tuning = Tuning {
         heartbeat_ms: millis(config.raft.heartbeat),
-        election_timeout_ms_min: election,
-        election_timeout_ms_max: 2 * election,
+        election_timeout_ms: election,
+        silence_ms_max: 8 * election,
         snapshot_log_bytes: config.raft.snapshot_every_bytes,
         dead_after_ms: millis(config.cluster.replace_after),
         ..Tuning::default()

@@ -86,9 +86,12 @@ impl Wanted<'_> {
         let [live, ended] = self.halves();
         let tables = 2 * (usize::from(live) + usize::from(ended));
         let most = LIST_RECORDS_MAX / tables;
-        let jobs = |wanted: bool, table| if wanted { self.walk(table, span, most) } else { Ok(Walked::new()) };
+        let jobs = |wanted: bool, table, span| if wanted { self.walk(table, span, most) } else { Ok(Walked::new()) };
         let arrays = |wanted: bool, table| if wanted { self.walk_arrays(table, span, most) } else { Ok(Walked::new()) };
-        let (live_jobs, ended_jobs) = (jobs(live, Table::Live)?, jobs(ended, Table::Ended)?);
+        let ended_jobs = jobs(ended, Table::Ended, span)?;
+        // Each ended job has left a deleted record among the live ones. So this scan stops where the other one stopped.
+        let reached = span.until(ended_jobs.cut);
+        let live_jobs = jobs(live, Table::Live, &reached)?;
         let (live_arrays, ended_arrays) = (arrays(live, Table::LiveArrays)?, arrays(ended, Table::EndedArrays)?);
         let cuts = [live_jobs.cut, ended_jobs.cut, live_arrays.cut, ended_arrays.cut].into_iter().flatten();
         // Beyond the point at which any walk was cut, the other tables' rows would be out of order.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import signal
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -237,7 +238,11 @@ def test_headers_are_checked(cluster: Cluster, changed: dict[str, str | None], s
 
 async def test_assistants_continue_after_their_node_is_killed() -> None:
     with Cluster(nodes=4) as cluster:
-        nodes = {node["role"]: node for node in json.loads(cluster.quorla("node", "list", "-o", "json"))}
+        nodes, deadline = {}, time.monotonic() + PATIENCE
+        # A node that is slow to answer is listed without its HTTP address.
+        while not all(nodes.get(role, {}).get("http_address") for role in ["leader", "worker"]):
+            assert time.monotonic() < deadline, nodes
+            nodes = {node["role"]: node for node in json.loads(cluster.quorla("node", "list", "-o", "json"))}
         leader, worker = (f"http://{nodes[role]['http_address']}" for role in ["leader", "worker"])
         # Jobs run on the node without a ledger, so that none has to wait for the lease of the dead node to end.
         cluster.quorla("node", "label", nodes["worker"]["name"], "zone=safe")

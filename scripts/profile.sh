@@ -30,11 +30,12 @@ rm -rf "$counts"
 
 export LLVM_PROFILE_FILE=$counts/%4m.profraw
 "$quorla" demo
-for in_flight in 64 256; do "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 10; done
+for in_flight in 1 64 256; do "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 10; done
 for in_flight in 1 64 256; do "$quorla" bench noop --nodes 3 --in-flight "$in_flight" --seconds 10; done
 "$quorla" bench keys --calls 30000 --keys 1000
 "$quorla" bench process
 "$quorla" bench wait
+"$quorla" bench growth --jobs 30000
 "$quorla" bench array --tasks 5000
 
 # Functions of which nothing ran 10,000 times make no difference, and are three quarters of the file.

@@ -7,6 +7,7 @@ mod calls;
 mod disk;
 mod failover;
 mod floor;
+mod growth;
 mod idle;
 mod load;
 mod measured;
@@ -91,11 +92,17 @@ pub(crate) enum BenchCommand {
     #[command(
         after_help = "Examples:\n  quorla bench failover --kills 10 -o json\n  quorla bench failover --rate 1000\n\n\
         The leader is killed and restarted under a steady load of submits. The report has the longest time without an \
-        accepted submit for each kill, and the latency of submits, counted from when each was due. The goal is 3 s. At \
+        accepted submit for each kill, and the latency of submits, counted from when each was due. The goal is 1 s. At \
         the end, a leader that runs a job is killed. The report has the time until the next attempt of that job \
         prints, which includes waiting for the old lease to expire."
     )]
     Failover(Failover),
+    /// Measure how submits, lists, memory and a restart change with the number of jobs
+    #[command(after_help = "Example:\n  quorla bench growth --jobs 1000000 -o json\n\n\
+        Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with all of them; then again \
+        after as many jobs have ended, too. The last rates should be at least 0.8 of the first. At the end a follower is \
+        killed and restarted. A million jobs take about ten minutes.")]
+    Growth(growth::Growth),
     /// Measure the time to the first job of a new cluster, and what idle nodes use
     #[command(
         after_help = "Examples:\n  quorla bench idle --nodes 3 -o json\n  quorla bench idle --nodes 3 --workers 50\n\n\
@@ -234,6 +241,7 @@ impl BenchCommand {
             Self::Process(arguments) => &arguments.place,
             Self::Array(arguments) => &arguments.place,
             Self::Failover(arguments) => &arguments.place,
+            Self::Growth(arguments) => &arguments.place,
             Self::Idle(arguments) => &arguments.place,
             Self::Schedules(arguments) => &arguments.place,
             Self::Sessions(arguments) => &arguments.place,
@@ -306,6 +314,7 @@ async fn measure(
         BenchCommand::Array(Array { tasks, kills, .. }) => array::measure(cluster, *tasks, *kills, output).await,
         BenchCommand::Failover(Failover { kills, rate, .. }) => failover::measure(cluster, *kills, *rate, output).await,
         BenchCommand::Idle(Idle { seconds, .. }) => idle::measure(cluster, since, *seconds, output).await,
+        BenchCommand::Growth(terms) => growth::measure(cluster, terms, output).await,
         BenchCommand::Sessions(terms) => sessions::measure(cluster, terms).await,
         BenchCommand::Schedules(terms) => schedules::measure(cluster, terms, output).await,
     }

@@ -19,6 +19,7 @@ use super::load::{Came, Pacing, Shape};
 use super::measured::Measured;
 use super::seen::Seen;
 use crate::fault::Fault;
+use crate::figures::{Amount, Bound};
 use crate::local::Cluster;
 use crate::results::has_one_result;
 
@@ -29,8 +30,12 @@ const WAITED_FOR: Duration = Duration::from_millis(100);
 
 /// Measures calls that do nothing.
 pub(super) async fn noop(cluster: &Cluster, pacing: &Pacing) -> Result<Measured, Fault> {
+    let client = cluster.client().await?;
+    let term = client.status().await?.term;
     let seen = load(cluster, pacing, Duration::ZERO).await?;
     let mut measured = seen.measured("noop", "calls");
+    let elections = client.status().await?.term.saturating_sub(term);
+    measured.figures.aim("elections", "elections", Amount::Count(elections), Some(Bound::NONE));
     measured.figures.spread("", "a call", &seen.whole, None);
     measured.figures.spread("known_", "from its end to the answer", &seen.part, None);
     Ok(measured)

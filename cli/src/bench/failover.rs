@@ -16,10 +16,11 @@ use crate::output::{Output, span};
 
 /// Pause between the recovery of the cluster and the next kill.
 const SETTLES: Duration = Duration::from_secs(2);
-/// Goal for the longest time without an accepted submit.
+/// Goals for the time without an accepted submit: the median of all kills, and the longest.
+const PAUSE_P50_MS_GOAL: f64 = 1_000.0;
 const PAUSE_MS_GOAL: f64 = 3_000.0;
-/// Goal for the next attempt of a killed leader's job. By default an election takes up to 2 s, and a lease with its
-/// margin for clock drift 11 s. 1 s is left for the start.
+/// Goal for the next attempt of a killed leader's job. By default an election takes up to 1 s, and a lease with its
+/// margin for clock drift 11 s. 2 s are left for the start.
 const TAKEOVER_MS_GOAL: f64 = 14_000.0;
 
 pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output: &Output) -> Result<Measured, Fault> {
@@ -42,8 +43,9 @@ pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output
     let mut measured = seen.measured("failover", "submits");
     let figures = &mut measured.figures;
     figures.tell("kills", "leaders killed", Amount::Count(u64::from(kills)));
+    let goal = Some(Bound::AtMost(Amount::Ms(PAUSE_P50_MS_GOAL)));
+    figures.aim("pause_p50_ms", "without an accepted submit after a kill, p50", Amount::Ms(pauses.ms(0.5)), goal);
     let goal = Some(Bound::AtMost(Amount::Ms(PAUSE_MS_GOAL)));
-    figures.tell("pause_p50_ms", "without an accepted submit after a kill, p50", Amount::Ms(pauses.ms(0.5)));
     figures.aim("pause_max_ms", "without an accepted submit after a kill, longest", Amount::Ms(pauses.ms(1.0)), goal);
     figures.field("pauses_ms", pauses_ms);
     let took = Amount::Ms(taken_over.as_secs_f64() * 1_000.0);

@@ -22,7 +22,7 @@ struct Goals {
     cpu_percent: f64,
 }
 
-const OF_HOLDERS: Goals = Goals { rss_mib: 64, cpu_percent: 1.0 };
+const OF_HOLDERS: Goals = Goals { rss_mib: 40, cpu_percent: 1.0 };
 const OF_WORKERS: Goals = Goals { rss_mib: 40, cpu_percent: 0.2 };
 /// For a leader with many nodes that only run jobs.
 const LEADER_CPU_PERCENT_GOAL: f64 = 5.0;

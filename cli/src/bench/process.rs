@@ -21,6 +21,7 @@ const WAITS_IN_FLIGHT: usize = 512;
 const LIST_PAUSE: Duration = Duration::from_millis(20);
 const LIST_ROWS: u32 = 100;
 const LIST_P99_MS_GOAL: f64 = 100.0;
+const RATIO_GOAL: f64 = 0.7;
 
 /// Runs `jobs` jobs in batches, or one by one if `pacing` says so.
 pub(super) async fn measure(cluster: &Cluster, jobs: u32, pacing: &Pacing, output: &Output) -> Result<Measured, Fault> {
@@ -69,6 +70,7 @@ async fn in_batches(client: &Client, jobs: u32, output: &Output) -> Result<Measu
         results.count(&ended?);
     }
     let mut measured = Measured::new("process", "jobs", u64::from(jobs), since.elapsed());
+    measured.ratio_goal = Some(RATIO_GOAL);
     measured.figures.tell("accepted_ms", "all accepted after", Amount::time(accepted_in));
     results.tell(&mut measured.figures, u64::from(jobs), "jobs");
     Ok(measured)

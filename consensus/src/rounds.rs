@@ -117,15 +117,15 @@ impl RoundRunner {
     }
 
     async fn local(&mut self, leader: LeaderId) -> Answer {
-        let (raft, confirmed, voters) = (&self.raft, &self.links.confirmed, self.router.voters());
-        let round = async move {
-            let round = confirmed.begin();
+        let voters = self.router.voters();
+        let reading = async {
+            let round = self.links.confirmed.begin();
             let option = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(PATIENCE);
-            let linearizer = raft.get_read_linearizer(option).await.ok()?;
-            confirmed.wait(leader, round, &voters).await;
+            let linearizer = self.raft.get_read_linearizer(option).await.ok()?;
+            self.links.confirmed.wait(leader, round, &voters).await;
             Some(linearizer.read_log_id().index())
         };
-        let index = tokio::time::timeout(PATIENCE, round).await.ok().flatten();
+        let index = tokio::time::timeout(PATIENCE, reading).await.ok().flatten();
         index.ok_or_else(|| NotLeader { leader: self.router.leader() })
     }
 

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 
 use super::database::Applied;
 use super::last_keys::LastKeys;
+use super::recent::changed_bytes;
 use super::{Hot, Shared, StateDb};
 use crate::codec;
 use crate::failpoints;
@@ -104,8 +105,8 @@ impl Shared {
         let applied = self.run_ledger(&LedgerEntry { index, batch }, hot)?;
         self.heed_signals(index, &applied)?;
         hot.last_keys.note_all(&applied.changes);
-        let bytes = applied.changes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len));
-        let mut batch = WriteBatch::with_capacity_bytes(bytes.map(|bytes| bytes + RECORD_BYTES_MORE).sum());
+        let bytes = changed_bytes(&applied.changes) + applied.changes.len() * RECORD_BYTES_MORE;
+        let mut batch = WriteBatch::with_capacity_bytes(bytes);
         let mut whole = Vec::new();
         for (key, value) in &applied.changes {
             keys::write_state(&mut whole, self.options.group, key);

@@ -23,8 +23,7 @@ impl Recent {
     /// One more entry was written. Gives what has no place any more, to be let go where nobody waits for it.
     #[must_use]
     pub(super) fn push(&mut self, index: u64, changes: Changes) -> Self {
-        let bytes: usize = changes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len)).sum();
-        if bytes > BYTES_MAX {
+        if changed_bytes(&changes) > BYTES_MAX {
             return std::mem::take(self);
         }
         let mut former = Self::default();
@@ -46,6 +45,11 @@ impl Recent {
             Some(changes[place].1.as_deref())
         })
     }
+}
+
+/// The bytes of all keys and values.
+pub(super) fn changed_bytes(changes: &Changes) -> usize {
+    changes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len)).sum()
 }
 
 #[cfg(test)]

@@ -134,7 +134,7 @@ where
 }
 
 /// A request without entries only tells the follower what is committed, and so does the next one. It is therefore held for a
-/// moment, and left out if another request follows. That halves the messages of a busy leader.
+/// moment, and left out if another request follows. That saves a busy leader up to half of its messages.
 async fn next_worth_sending(
     requests: &mut (impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin),
 ) -> Option<AppendEntriesRequest<TypeConfig>> {

@@ -238,7 +238,8 @@ def test_headers_are_checked(cluster: Cluster, changed: dict[str, str | None], s
 
 async def test_assistants_continue_after_their_node_is_killed() -> None:
     with Cluster(nodes=4) as cluster:
-        nodes, deadline = {}, time.monotonic() + PATIENCE
+        nodes: dict[str, dict[str, Any]] = {}
+        deadline = time.monotonic() + PATIENCE
         # A node that is slow to answer is listed without its HTTP address.
         while not all(nodes.get(role, {}).get("http_address") for role in ["leader", "worker"]):
             assert time.monotonic() < deadline, nodes

@@ -13,6 +13,7 @@ pub(crate) mod queue;
 pub(crate) mod queues;
 pub(crate) mod quotas;
 pub(crate) mod steps;
+mod timers;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,6 +30,7 @@ use self::{
     queues::{Line, Queues},
     quotas::Quotas,
     steps::Steps,
+    timers::{NEVER, Timers},
 };
 use quorla_api::QueueLimits;
 
@@ -50,7 +52,7 @@ pub(crate) struct Hot {
     pub(crate) jobs: BTreeMap<JobId, HotJob>,
     pub(crate) queues: Queues,
     pub(crate) queue: Queue,
-    pub(crate) timers: BTreeSet<(Millis, JobId)>,
+    pub(crate) timers: Timers,
     pub(crate) nodes: Nodes,
     pub(crate) arrays: Arrays,
     pub(crate) steps: Steps,
@@ -79,7 +81,8 @@ pub(crate) struct HotJob {
     pub(crate) line: Arc<Line>,
     pub(crate) rank: Rank,
     pub(crate) stage: Stage,
-    due: Option<Millis>,
+    /// The time of its timer, or [`NEVER`].
+    due: Millis,
     reserved: Option<NodeId>,
 }
 
@@ -118,8 +121,8 @@ impl Hot {
         if let Some(node) = record.reserved {
             self.nodes.reserve(node, rank, record.id);
         }
-        let due = record.due();
-        self.timers.extend(due.map(|due| (due, record.id)));
+        let due = record.due().unwrap_or(NEVER);
+        self.timers.insert(due, record.id);
         let job = HotJob { line, rank, stage, due, reserved: record.reserved };
         if record.id.is_plain() {
             self.queues.count(&record.queue, QueueCounts::of_job(&job));
@@ -159,9 +162,10 @@ impl Hot {
 
     fn set_due(&mut self, id: JobId, due: Option<Millis>) {
         let job = self.jobs.get_mut(&id).expect("R5: a job that waits is live");
+        let due = due.unwrap_or(NEVER);
         if job.due != due {
-            job.due.map(|former| self.timers.remove(&(former, id)));
-            self.timers.extend(due.map(|due| (due, id)));
+            self.timers.remove(job.due, id);
+            self.timers.insert(due, id);
             job.due = due;
         }
     }
@@ -188,9 +192,7 @@ impl Hot {
         if let Some(node) = job.reserved {
             self.nodes.release(node);
         }
-        if let Some(due) = job.due {
-            self.timers.remove(&(due, id));
-        }
+        self.timers.remove(job.due, id);
         self.queues.release(job.line);
         self.dependents.remove(id);
         self.definitions.remove_run(id);

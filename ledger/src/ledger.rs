@@ -141,7 +141,7 @@ impl Ledger {
     #[must_use]
     pub fn next_due(&self) -> Option<Millis> {
         let released = self.hot.dependents.released().next().map(|_| Millis(0));
-        released.or_else(|| self.hot.timers.first().map(|(due, _)| *due))
+        released.or_else(|| self.hot.timers.next_due())
     }
 
     /// Jobs that have not ended.

@@ -154,7 +154,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// Lets a job continue, or end, that waited for a step which has just ended.
     pub(crate) fn wake(&mut self, requester: JobId) {
-        let is_due = self.hot().timers.contains(&(Millis(0), requester));
+        let is_due = self.hot().timers.contains(Millis(0), requester);
         if let Some(record) = is_due.then(|| self.live_job(requester)).flatten() {
             self.fire(record);
         }

@@ -27,10 +27,9 @@ impl<R: Records> Transaction<'_, R> {
         let released: BTreeSet<JobId> = self.hot().dependents.released().take(max.div_ceil(2)).collect();
         released.iter().for_each(|job| self.look_again(*job));
         let max = max - released.len();
-        let due = self.hot().timers.range(..=(upto, JobId(u128::MAX)));
-        let due: Vec<JobId> = due.take(max).map(|(_, job)| *job).collect();
+        let due: Vec<JobId> = self.hot().timers.due_at(upto).take(max).collect();
         due.iter().for_each(|job| self.look_again(*job));
-        let more = self.hot().timers.first().is_some_and(|(due, _)| *due <= upto);
+        let more = self.hot().timers.next_due().is_some_and(|due| due <= upto);
         let more = more || self.hot().dependents.released().next().is_some();
         Ok(Reply::TimersFired { jobs: u32::try_from(due.len() + released.len()).expect("bounded above"), more })
     }

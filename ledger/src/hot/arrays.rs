@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use super::{Hot, HotJob, Stage, queue::Rank, queues::Line};
+use super::{Hot, HotJob, NEVER, Stage, queue::Rank, queues::Line};
 use crate::{
     array::{ArrayProgress, ArrayRecord, TaskStage, UploadRecord},
     defect::Defect,
@@ -163,8 +163,8 @@ impl Hot {
         }
         let due = progress.due(&record.timeouts, record.submitted_at);
         if due != array.due {
-            array.due.map(|due| self.timers.remove(&(due, id)));
-            self.timers.extend(due.map(|due| (due, id)));
+            self.timers.remove(array.due.unwrap_or(NEVER), id);
+            self.timers.insert(due.unwrap_or(NEVER), id);
             array.due = due;
         }
         if progress.reserved != array.reserved {

@@ -182,6 +182,7 @@ impl Past<'_> {
         }
     }
 
+    #[inline]
     fn look_up(&self, rows: &[Row], name: &str, variant: &str) -> Row {
         let named = |row: &&Row| match variant {
             "" => row.0 == name,

@@ -43,11 +43,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::FutureExt as _;
-use futures::future::try_join_all;
+use futures::future::{BoxFuture, try_join_all};
 use quorla_api::limits::SLOTS_MAX;
 use quorla_api::{ErrorBody, ErrorCode, Function, OpenWorker, RequestId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::oneshot;
 
 pub use failure::Failure;
 pub use job::Job;
@@ -165,13 +166,28 @@ impl Worker {
     /// [`Error::Refused`] for a worker that can't be (without a function, with too many slots) or may not;
     /// [`Error::HandshakeRefused`] and [`Error::Setup`] as [`Client::connect`].
     pub async fn run(self, until: impl Future<Output = ()>) -> Result<(), Error> {
+        let (stop, stopped) = oneshot::channel();
+        let mut working = self.boxed(stopped);
+        tokio::select! {
+            ended = &mut working => return ended,
+            () = until => drop(stop),
+        }
+        working.await
+    }
+
+    /// Boxed, so that the loop is compiled here, and not again in every program.
+    fn boxed(self, stopped: oneshot::Receiver<()>) -> BoxFuture<'static, Result<(), Error>> {
+        Box::pin(self.work(stopped))
+    }
+
+    async fn work(self, stopped: oneshot::Receiver<()>) -> Result<(), Error> {
         let options = self.options.clone();
         let plans = self.plans();
         if plans.is_empty() {
             let body = ErrorBody::new(ErrorCode::InvalidRequest, "open a worker: it offers no function");
             return Err(body.hint("Add one: Worker::handle").into());
         }
-        let until = until.shared();
+        let until = stopped.map(drop).shared();
         let home = tokio::select! {
             home = connect(options) => home?,
             () = until.clone() => return Ok(()),

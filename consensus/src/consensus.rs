@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use quorla_ledger::Ledger;
 use quorla_ledger::ids::NodeKey;
 use quorla_ledger::reply::Reply;
@@ -73,7 +74,16 @@ impl Consensus {
     ///
     /// # Errors
     /// When log or state can't be opened, or prove a loss (R1, R2).
-    pub async fn start(
+    pub fn start(
+        settings: Settings,
+        transport: Arc<dyn Transport>,
+        clock: Arc<dyn Clock>,
+    ) -> BoxFuture<'static, Result<Self, StartError>> {
+        // Boxed, so that openraft is compiled in this crate, and not again in each that starts a group.
+        Box::pin(Self::start_parts(settings, transport, clock))
+    }
+
+    async fn start_parts(
         settings: Settings,
         transport: Arc<dyn Transport>,
         clock: Arc<dyn Clock>,

@@ -309,8 +309,8 @@ impl Dispatch {
         let principal = caller.principal;
         match request {
             Request::Hello(hello) => ready(self.welcome(caller, &hello)).boxed(),
-            Request::Submit(submit) => self.submit(principal, *submit).boxed(),
-            Request::Run(submit) => self.run(principal, *submit).boxed(),
+            Request::Submit(submit) => self.submit(principal, submit).boxed(),
+            Request::Run(submit) => self.run(principal, submit).boxed(),
             Request::SubmitMany(submits) => self.submit_many(principal, submits).boxed(),
             Request::Wait(wait) => self.wait(wait).boxed(),
             Request::Info(query) => self.info(query).boxed(),

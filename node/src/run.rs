@@ -22,6 +22,7 @@ mod watching;
 
 use std::{cell::OnceCell, sync::Arc};
 
+use futures::future::BoxFuture;
 use quorla_actors::{
     kind::process::Processes,
     process::agent::{ProcessAgent, WardenCommand},
@@ -85,7 +86,12 @@ impl Node {
     ///
     /// # Errors
     /// The first step that failed.
-    pub async fn start(config: Config, options: StartOptions) -> Result<Self, NodeError> {
+    pub fn start(config: Config, options: StartOptions) -> BoxFuture<'static, Result<Self, NodeError>> {
+        // Boxed, or all tasks of a node would be compiled in the caller's crate, which is optimised for size.
+        Box::pin(Self::start_parts(config, options))
+    }
+
+    async fn start_parts(config: Config, options: StartOptions) -> Result<Self, NodeError> {
         let credentials = Credentials::load(&config.transport.files)?;
         // Before anybody hears of this node: a second one on the same directory must not speak in its name.
         let (found, guard) = open_directory(&config, &credentials).await?;

@@ -45,9 +45,10 @@ impl Dispatch {
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint("Submit each task as a job."));
         }
         let (spec, running_max) = (convert::spec(submit.job), submit.running_max);
-        let command = Command::SubmitArray(command::SubmitArray { request, spec, tasks, running_max, seed: seed() });
+        let mut command =
+            Command::SubmitArray(command::SubmitArray { request, spec, tasks, running_max, seed: seed() });
         let led = self.term_led();
-        let submitted = submitted(attempt, submit.array_id, self.change_once(attempt, command).await?)?;
+        let submitted = submitted(attempt, submit.array_id, self.change_once(attempt, &mut command).await?)?;
         Ok((self.applied_since(led).await, Reply::Submitted(submitted)))
     }
 

@@ -20,17 +20,17 @@ pub(super) const ASK_AGAIN: &str = "Ask again with the same ids; the cluster rem
 impl Dispatch {
     /// Proposes a job or an array. If its idempotency key is known, another start time is no conflict: a delay counts
     /// from each submit, so a repeated submit has a later start time.
-    pub(super) async fn change_once(&self, attempt: &str, mut command: Command) -> Result<reply::Reply, ErrorBody> {
-        let reply = self.propose(attempt, &command).await?;
+    pub(super) async fn change_once(&self, attempt: &str, command: &mut Command) -> Result<reply::Reply, ErrorBody> {
+        let reply = self.propose(attempt, command).await?;
         if let reply::Reply::Refused(Refusal::KeyConflicts { first }) = reply
             && let Command::Submit(command::Submit { spec, .. })
-            | Command::SubmitArray(command::SubmitArray { spec, .. }) = &mut command
+            | Command::SubmitArray(command::SubmitArray { spec, .. }) = command
             && spec.not_before_ms.is_some()
             && let Some(known) = self.read(attempt, ReadLevel::Linearizable).await?.spec(first)?
             && known.not_before_ms.is_some()
         {
             spec.not_before_ms = known.not_before_ms;
-            return self.change(attempt, &command).await;
+            return self.change(attempt, command).await;
         }
         done(attempt, reply)
     }

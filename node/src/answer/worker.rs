@@ -106,7 +106,8 @@ impl Dispatch {
         bounded(attempt, &[("number of calls kept", keeps.as_ref().map_or(0, Vec::len), CALLS_KEPT_MAX)])
             .map_err(|error| error.hint("Name each call once, and all in one request."))?;
         let key = NodeKey::of_worker(worker.as_u128(), &principal);
-        self.note_progress(&key, self.desk(principal, worker).as_deref(), progress);
+        let desk = self.desk(principal, worker);
+        self.note_progress(&key, desk.as_deref(), progress);
         // Older nodes can't read it in a command.
         let is_known = || self.consensus.inspect(|ledger| ledger.node_without(CALLS_WRITE).is_none());
         let ends = ends.into_iter().map(|end| {
@@ -117,7 +118,7 @@ impl Dispatch {
         });
         let ends: Vec<CallEnded> = ends.collect();
         let recording = async {
-            match self.desk(principal, worker) {
+            match desk {
                 _ if ends.is_empty() && keeps.is_none() => Ok(true),
                 // The worker has given up the node where it was open, even if that is this one and well.
                 Some(desk) if keeps.is_none() => Ok(desk.report(ends).await),

@@ -17,16 +17,16 @@ use crate::answer::{Dispatch, job::convert, refuse};
 type Answer = Result<(u64, Reply), ErrorBody>;
 
 impl Dispatch {
-    pub(crate) async fn submit(&self, principal: Principal, submit: Submit) -> Answer {
+    pub(crate) async fn submit(&self, principal: Principal, submit: Box<Submit>) -> Answer {
         let led = self.term_led();
-        let submitted = self.submit_one(principal, submit).await?;
+        let submitted = self.accept(command_of(principal, *submit)?).await?;
         Ok((self.applied_since(led).await, Reply::Submitted(submitted)))
     }
 
     /// Accepts a job and waits a moment for its end. Where that can't be seen here, it is accepted all the same.
-    pub(crate) async fn run(&self, principal: Principal, submit: Submit) -> Answer {
+    pub(crate) async fn run(&self, principal: Principal, submit: Box<Submit>) -> Answer {
         let led = self.term_led();
-        let submit = command_of(principal, submit)?;
+        let submit = command_of(principal, *submit)?;
         let spec = submit.spec.clone();
         let submitted = self.accept(submit).await?;
         let applied_index = self.applied_since(led).await;
@@ -41,7 +41,8 @@ impl Dispatch {
             return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Send several smaller requests."));
         }
         let led = self.term_led();
-        let each: FuturesOrdered<_> = submits.into_iter().map(|submit| self.submit_one(principal, submit)).collect();
+        let commands = submits.into_iter().map(|submit| command_of(principal, submit));
+        let each: FuturesOrdered<_> = commands.map(|command| async move { self.accept(command?).await }).collect();
         let outcomes = each.collect().await;
         Ok((self.applied_since(led).await, Reply::SubmittedMany(outcomes)))
     }
@@ -69,21 +70,18 @@ impl Dispatch {
         Ok((applied_index, Reply::Cancelled(Cancelled { job_id: cancel.job, state })))
     }
 
-    async fn submit_one(&self, principal: Principal, submit: Submit) -> Result<Submitted, ErrorBody> {
-        self.accept(command_of(principal, submit)?).await
-    }
-
-    async fn accept(&self, submit: command::Submit) -> Result<Submitted, ErrorBody> {
+    async fn accept(&self, submit: Box<command::Submit>) -> Result<Submitted, ErrorBody> {
         let (attempt, job) = ("submit a job", submit.request.id);
         tracing::debug!(%job, "submit");
-        submitted(attempt, job, self.change_once(attempt, Command::Submit(submit)).await?)
+        submitted(attempt, job, self.change_once(attempt, &mut Command::Submit(*submit)).await?)
     }
 }
 
-fn command_of(principal: Principal, Submit { job_id, mut job }: Submit) -> Result<command::Submit, ErrorBody> {
+/// Boxed, because each future that passes a job on would hold and copy all of it.
+fn command_of(principal: Principal, Submit { job_id, mut job }: Submit) -> Result<Box<command::Submit>, ErrorBody> {
     check_job(&job)?;
     let request = command::Request { principal, id: job_id, key: job.idempotency_key.take() };
-    Ok(command::Submit { request, spec: convert::spec(job), seed: seed() })
+    Ok(Box::new(command::Submit { request, spec: convert::spec(job), seed: seed() }))
 }
 
 /// Checks what the ledger does not, as the client library does: fields that a function call may not have, arguments that

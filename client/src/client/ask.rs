@@ -1,0 +1,193 @@
+//! Sends one request until it is done: the loop around the pure retry step.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use quorla_api::codec::encode_body;
+use quorla_api::{ErrorBody, ErrorCode, JobId, Reply, Request, Response};
+
+use super::{Client, words};
+use crate::clock::Stopwatch;
+use crate::connection::{Connection, ExchangeError, Lane};
+use crate::error::Error;
+use crate::retry::{GiveUp, Route, Step, Tries, TryOutcome};
+use crate::stall::{STALLS_AFTER, Stall};
+
+/// Beyond the time to try, so long for an answer that is on its way.
+const LAST_ANSWER_MAX: Duration = Duration::from_millis(250);
+
+/// One request on its way, encoded once.
+struct Call {
+    body: Bytes,
+    attempted: &'static str,
+    lane: Lane,
+    timeout: Duration,
+    job: Option<JobId>,
+}
+
+/// What one try gave.
+enum Tried {
+    Answered(Response),
+    /// With the error to give up with where the server does not want this client at all.
+    NotAnswered {
+        outcome: TryOutcome<String>,
+        reason: String,
+        rejected: Option<Error>,
+    },
+}
+
+impl Client {
+    /// Sends any request, and repeats it until it is done, refused, or there is no more time. `job` is named in the error
+    /// if the outcome is unknown. The other methods are built on this one, and are easier to use.
+    ///
+    /// # Errors
+    /// As every call.
+    pub async fn ask(&self, request: &Request, job: Option<JobId>) -> Result<Reply, Error> {
+        let mut tries = Tries::new(self.rules(), request.is_mutating());
+        self.ask_with(request, job, &mut tries).await
+    }
+
+    /// The same; the tries show afterwards whether the outcome of one of them was unknown. Boxed, so that the futures of
+    /// callers stay small, and the loop is compiled once.
+    pub(super) fn ask_with<'a>(
+        &'a self,
+        request: &'a Request,
+        job: Option<JobId>,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<Reply, Error>> {
+        Box::pin(async move { self.repeat(&self.encode(request, job)?, tries).await })
+    }
+
+    fn encode(&self, request: &Request, job: Option<JobId>) -> Result<Call, ErrorBody> {
+        let body = encode_body(request).map_err(|error| {
+            let message = format!("{}: {error}", request.describe());
+            ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Send less in one request.")
+        })?;
+        let (lane, extra_ms) = request.wait_ms().map_or((Lane::Prompt, 0), |wait_ms| (Lane::Waiting, wait_ms));
+        let timeout = Duration::from_millis(self.inner.options.try_timeout_ms.saturating_add(extra_ms));
+        Ok(Call { body, attempted: request.describe(), lane, timeout, job })
+    }
+
+    /// Tells, once, that a call stalls: a prompt one that has no answer, or one that keeps failing.
+    async fn repeat(&self, call: &Call, tries: &mut Tries) -> Result<Reply, Error> {
+        let Some(on_stall) = &self.inner.options.on_stall else {
+            return self.try_until_done(call, tries, &|_| {}).await;
+        };
+        let told = AtomicBool::new(false);
+        let give_up_after_ms = self.rules().give_up_after_ms;
+        let tell = |elapsed_ms: u64| {
+            if !told.swap(true, Ordering::Relaxed) {
+                let tries_on_ms = give_up_after_ms.saturating_sub(elapsed_ms);
+                on_stall.tell(Stall { attempted: call.attempted, tries_on_ms });
+            }
+        };
+        let trying = self.try_until_done(call, tries, &tell);
+        tokio::pin!(trying);
+        tokio::select! {
+            done = &mut trying => return done,
+            () = tokio::time::sleep(STALLS_AFTER), if matches!(call.lane, Lane::Prompt) => {
+                tell(u64::try_from(STALLS_AFTER.as_millis()).unwrap_or(u64::MAX));
+            }
+        }
+        trying.await
+    }
+
+    async fn try_until_done(
+        &self,
+        call: &Call,
+        tries: &mut Tries,
+        stalls: &(dyn Fn(u64) + Sync),
+    ) -> Result<Reply, Error> {
+        let since = Stopwatch::start();
+        let mut failing: Option<Stopwatch> = None;
+        let mut last = None;
+        let mut route = Route::Same;
+        loop {
+            let left = Self::left(tries, since.elapsed());
+            let tried = self.try_once(call, &mut last, route, left).await;
+            let (outcome, reason) = match tried {
+                Tried::Answered(Response { outcome: Ok(reply), .. }) => return Ok(reply),
+                Tried::Answered(Response { outcome: Err(body), .. }) => (self.outcome_of(&body), Ok(body)),
+                Tried::NotAnswered { rejected: Some(error), .. } if !tries.was_unknown() => return Err(error),
+                Tried::NotAnswered { outcome, reason, .. } => (outcome, Err(reason)),
+            };
+            match tries.next(outcome, since.elapsed_ms(), rand::random()) {
+                Step::Retry { after_ms, to } => {
+                    if failing.get_or_insert_with(Stopwatch::start).elapsed() > STALLS_AFTER {
+                        stalls(since.elapsed_ms());
+                    }
+                    tokio::time::sleep(Duration::from_millis(after_ms)).await;
+                    route = to;
+                }
+                Step::GiveUp(kind) => return Err(self.give_up(kind, call, reason)),
+                Step::Finish => unreachable!("a try that is done returned its reply"),
+            }
+        }
+    }
+
+    async fn try_once(
+        &self,
+        call: &Call,
+        last: &mut Option<Arc<Connection>>,
+        route: Route<String>,
+        left: Duration,
+    ) -> Tried {
+        let connection = match self.inner.keeper.connection(last.clone(), route).await {
+            Ok(connection) => connection,
+            Err(error) => {
+                let (reason, rejected) = (error.to_string(), error.rejection());
+                return Tried::NotAnswered { outcome: TryOutcome::NotSent, reason, rejected };
+            }
+        };
+        let timeout = match self.inner.options.cuts_last_try && matches!(call.lane, Lane::Prompt) {
+            true => call.timeout.min(left),
+            false => call.timeout,
+        };
+        let answer = connection.exchange(call.body.clone(), call.lane, timeout).await;
+        *last = Some(connection);
+        match answer {
+            Ok(response) => {
+                self.inner.applied_index.fetch_max(response.applied_index, Ordering::Relaxed);
+                Tried::Answered(response)
+            }
+            Err(error) => {
+                let outcome = match error {
+                    ExchangeError::NotSent { .. } => TryOutcome::NotSent,
+                    ExchangeError::Lost { .. } | ExchangeError::TimedOut { .. } => TryOutcome::Unknown,
+                };
+                Tried::NotAnswered { outcome, reason: error.to_string(), rejected: None }
+            }
+        }
+    }
+
+    pub(super) fn outcome_of(&self, body: &ErrorBody) -> TryOutcome<String> {
+        let outcome = body.outcome();
+        match outcome {
+            // A client that stays with one node does not follow.
+            TryOutcome::NotLeader { .. } if !self.inner.options.follow_leader => {
+                TryOutcome::NotNow { retry_after_ms: body.retry_after_ms }
+            }
+            outcome => outcome,
+        }
+    }
+
+    fn give_up(&self, kind: GiveUp, call: &Call, reason: Result<ErrorBody, String>) -> Error {
+        let attempted = call.attempted;
+        match (kind, reason) {
+            (GiveUp::Refused, Ok(body)) => body.into(),
+            (GiveUp::Unknown, reason) => {
+                Error::OutcomeUnknown { attempted, reason: words(attempted, reason), job: call.job }
+            }
+            (GiveUp::NotNow, Ok(body)) => Error::NotNow(Box::new(body)),
+            (_, reason) => self.unavailable(attempted, words(attempted, reason)),
+        }
+    }
+
+    /// What is left of the time to try, with the moment that the last answer may take.
+    fn left(tries: &Tries, elapsed: Duration) -> Duration {
+        Duration::from_millis(tries.give_up_after_ms()).saturating_sub(elapsed) + LAST_ANSWER_MAX
+    }
+}

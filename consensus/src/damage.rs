@@ -5,22 +5,19 @@
 
 use std::io;
 
-use rocksdb::ErrorKind;
-
 /// Linux: no such file or directory.
 const ENOENT: i32 = 2;
 
-/// Whether RocksDB found corrupt content or a missing file.
+/// Whether this message of RocksDB is about corrupt content or a missing file.
 ///
-/// The message decides, not only the kind: RocksDB reports a missing manifest as an I/O error, and wraps I/O errors in
+/// The whole message decides, not only its first word: RocksDB reports a missing manifest as an I/O error, and wraps I/O errors in
 /// errors about corruption and invalid arguments.
-pub(crate) fn is_damage(error: &rocksdb::Error) -> bool {
+pub(crate) fn is_damage(text: &str) -> bool {
     const IO_ERROR: &str = "IO error";
-    let text = error.to_string();
     if text.contains(IO_ERROR) {
         return text.contains(&words_for(ENOENT));
     }
-    matches!(error.kind(), ErrorKind::Corruption | ErrorKind::NotFound | ErrorKind::InvalidArgument)
+    matches!(text.split(':').next(), Some("Corruption" | "NotFound" | "Invalid argument"))
 }
 
 /// The system's message for an error number, which RocksDB copies into its own.

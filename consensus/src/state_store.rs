@@ -22,10 +22,12 @@ use crate::metrics;
 use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 mod apply;
+mod checksums;
 mod content_hash;
 mod database;
+mod first_keys;
 mod install;
-mod last_keys;
+mod last_request;
 mod manifest;
 mod owned_snapshot;
 mod rebuild;
@@ -77,7 +79,7 @@ pub(crate) struct Shared {
 pub(crate) struct Hot {
     pub(crate) ledger: Ledger,
     pub(crate) database: Arc<StateDb>,
-    last_keys: last_keys::LastKeys,
+    last_request: last_request::LastRequest,
     pub(crate) applied: Option<LogId>,
     pub(crate) membership: StoredMembership,
 }

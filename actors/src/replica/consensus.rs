@@ -5,7 +5,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::ControlFlow,
     sync::Arc,
     time::Duration,
 };
@@ -165,16 +164,9 @@ fn with_nodes(mut members: Members, ledger: &Ledger) -> Members {
 
 impl History for View {
     fn oldest(&self, table: Table, max: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let mut oldest = Vec::new();
-        let scanned = self.scan(&table.prefix(), |key, value| {
-            oldest.push((key.to_vec(), value.to_vec()));
-            if oldest.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        });
-        if let Err(error) = scanned {
-            // Retention looks again; what is broken shows where it is needed.
-            tracing::warn!(%error, "read the oldest records");
-        }
-        oldest
+        // Retention looks again; what is broken shows where it is needed.
+        let oldest = Self::oldest(self, table, max);
+        oldest.inspect_err(|error| tracing::warn!(%error, "read the oldest records")).unwrap_or_default()
     }
 }
 

@@ -237,7 +237,7 @@ pub(crate) fn read_all(rocks: &DB, mut visit: impl FnMut(&[u8], &[u8])) -> Resul
 
 fn open_error(path: &Path, error: &rocksdb::Error) -> LogDatabaseError {
     let path = path.to_path_buf();
-    if is_damage(error) {
+    if is_damage(error.as_ref()) {
         return LogDatabaseError::Damaged { path, reason: error.to_string() };
     }
     LogDatabaseError::Unreadable { path, source: io::Error::other(error.to_string()) }

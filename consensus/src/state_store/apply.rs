@@ -18,7 +18,7 @@ use rocksdb::{DB, WriteBatch};
 use tokio::time::Instant;
 
 use super::database::Applied;
-use super::last_keys::LastKeys;
+use super::last_request::LastRequest;
 use super::recent::changed_bytes;
 use super::{Hot, Shared, StateDb};
 use crate::codec;
@@ -44,13 +44,13 @@ struct Done {
 struct WrittenRecords<'a> {
     rocks: &'a DB,
     group: GroupId,
-    last_keys: &'a LastKeys,
+    last_request: &'a LastRequest,
     failed: RefCell<Option<String>>,
 }
 
 impl Records for WrittenRecords<'_> {
     fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
-        if !self.last_keys.may_have(key) {
+        if !self.last_request.may_have(key) {
             return None;
         }
         match self.rocks.get(keys::state(self.group, key)) {
@@ -104,7 +104,8 @@ impl Shared {
         let batch = Batch::parse(&payload.0).map_err(|error| self.refuse_batch(index, error))?;
         let applied = self.run_ledger(&LedgerEntry { index, batch }, hot)?;
         self.heed_signals(index, &applied)?;
-        hot.last_keys.note_all(&applied.changes);
+        hot.last_request.note(&applied.changes);
+        hot.database.first_keys.note(index, &applied.changes);
         let bytes = changed_bytes(&applied.changes) + applied.changes.len() * RECORD_BYTES_MORE;
         let mut batch = WriteBatch::with_capacity_bytes(bytes);
         let mut whole = Vec::new();
@@ -120,9 +121,9 @@ impl Shared {
     }
 
     fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot) -> io::Result<LedgerApplied> {
-        let Hot { ledger, database, last_keys, .. } = hot;
+        let Hot { ledger, database, last_request, .. } = hot;
         let group = self.options.group;
-        let records = WrittenRecords { rocks: database.rocks(), group, last_keys, failed: RefCell::new(None) };
+        let records = WrittenRecords { rocks: database.rocks(), group, last_request, failed: RefCell::new(None) };
         let outcome = catch_unwind(AssertUnwindSafe(|| ledger.apply(entry, &records)));
         if let Some(reason) = records.failed.take() {
             return Err(self.options.fatal.state("read a record of", reason));

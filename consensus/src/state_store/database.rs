@@ -11,6 +11,7 @@ use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThr
 use serde::{Deserialize, Serialize};
 
 use super::StateOptions;
+use super::first_keys::FirstKeys;
 use crate::codec::{self, CodecError};
 use crate::damage::is_damage;
 use crate::fatal::{Fatal, FatalSignal};
@@ -28,8 +29,11 @@ const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=rocksdb.F
 /// Most tables only grow at their end. If no file holds two tables, compaction moves the older files of such a table
 /// instead of writing them again.
 const FILES_BY_TABLE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=3}";
-/// Every flush touches all tables, so the first level is written again every few flushes. It must be small.
-const FIRST_LEVEL_BYTES: u64 = 16 << 20;
+/// Every flush touches all tables, so the whole first level is written again after this many flushes. It is about as large as
+/// they are together.
+const FLUSHES_PER_COMPACTION: i32 = 8;
+const FIRST_LEVEL_BYTES: u64 = 32 << 20;
+const BLOCK_BYTES: usize = 8 << 10;
 /// File size in the first level; it doubles with each further level.
 const FILE_BYTES: u64 = 4 << 20;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
@@ -117,10 +121,10 @@ impl StateError {
         }
     }
 
-    pub(crate) fn rocks(attempt: &'static str, path: &Path) -> impl FnOnce(rocksdb::Error) -> Self {
+    pub(crate) fn rocks<E: Into<String>>(attempt: &'static str, path: &Path) -> impl FnOnce(E) -> Self {
         move |error| {
-            let (path, is_damage) = (path.to_path_buf(), is_damage(&error));
-            Self::Rocks { attempt, path, reason: error.into_string(), is_damage }
+            let reason: String = error.into();
+            Self::Rocks { attempt, path: path.to_path_buf(), is_damage: is_damage(&reason), reason }
         }
     }
 }
@@ -148,6 +152,7 @@ pub(crate) struct StateDb {
     current: CurrentState,
     fatal: FatalSignal,
     doomed: AtomicBool,
+    pub(super) first_keys: FirstKeys,
 }
 
 impl StateDb {
@@ -279,15 +284,24 @@ pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<Stat
     }
     let rocks = DB::open(&rocks_options(options), &path).map_err(StateError::rocks("open", &path))?;
     let fatal = options.fatal.clone();
-    Ok(StateDb { rocks: Some(rocks), path, current, fatal, doomed: AtomicBool::new(false) })
+    Ok(StateDb {
+        rocks: Some(rocks),
+        path,
+        current,
+        fatal,
+        doomed: AtomicBool::new(false),
+        first_keys: FirstKeys::default(),
+    })
 }
 
 fn rocks_options(state: &StateOptions) -> Options {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_cache(&state.block_cache);
+    blocks.set_block_size(BLOCK_BYTES);
     blocks.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
     let options = Options::default().get_options_from_string(format!("{INSERT_HINTS};{FILES_BY_TABLE}"));
     let mut options = options.expect("RocksDB knows these options");
+    options.set_level_zero_file_num_compaction_trigger(FLUSHES_PER_COMPACTION);
     options.set_max_bytes_for_level_base(FIRST_LEVEL_BYTES);
     options.set_target_file_size_base(FILE_BYTES);
     options.set_target_file_size_multiplier(2);

@@ -1,6 +1,6 @@
 //! A RocksDB snapshot that keeps its database alive, so that a view can be passed around.
 //!
-//! The only `unsafe` of this crate: rocksdb ties a snapshot to a borrow of its database.
+//! This takes `unsafe`, because rocksdb ties a snapshot to a borrow of its database.
 #![allow(unsafe_code)]
 
 use std::mem::ManuallyDrop;

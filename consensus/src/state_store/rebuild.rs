@@ -1,18 +1,22 @@
-//! Makes the hot state from a database that was just opened. Meanwhile a second thread reads all of it: opening looks at
+//! Makes the hot state from a database that was just opened. Meanwhile a second thread checks all of it: opening looks at
 //! only a few blocks, and damage must be known before the state is used (R2).
 
 use std::cell::OnceCell;
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::sync::mpsc::sync_channel;
 
 use quorla_ledger::{Ledger, Records, Tables};
-use rocksdb::{DB, Direction};
+use rocksdb::{DB, DBRawIterator, Direction};
 
-use super::last_keys::LastKeys;
+use super::last_request::LastRequest;
 use super::walk::{Span, walk};
-use super::{Hot, StateDb, StateError, StateOptions};
+use super::{Hot, StateDb, StateError, StateOptions, checksums};
 use crate::keys::{self, GroupId};
-use crate::log_store::read_all;
+
+/// Records that are handed from one thread to the other at once, and how many such pieces may wait.
+const PIECE_RECORDS: usize = 512;
+const PIECES_AHEAD: usize = 4;
 
 /// Tables that may be damaged. The ledger's traits return no errors, so the first one is kept; later reads find nothing.
 struct Unchecked<'a> {
@@ -24,24 +28,19 @@ struct Unchecked<'a> {
 /// The hot state of a database that is not written meanwhile. Blocks.
 pub(super) fn rebuild(options: &StateOptions, database: Arc<StateDb>) -> Result<Hot, StateError> {
     let applied = database.applied(options.group)?;
-    let (ledger, last_keys) = std::thread::scope(|scope| {
-        let checking = std::thread::Builder::new().spawn_scoped(scope, || check(database.rocks(), options.group));
+    let ledger = std::thread::scope(|scope| {
+        let checking = std::thread::Builder::new().spawn_scoped(scope, || checksums::verify(database.rocks()));
         let checking = checking.map_err(StateError::io("check", database.path()))?;
         let ledger = match applied.log_id {
             Some(_) => read_ledger(options, &database),
             None => Ok(Ledger::founding(options.defect)),
         };
         let checked = checking.join().expect("reading does not panic");
-        let last_keys = checked.map_err(StateError::rocks("open", database.path()))?;
-        Ok::<_, StateError>((ledger?, last_keys))
+        checked.map_err(StateError::rocks("open", database.path())).and(ledger)
     })?;
-    Ok(Hot { ledger, last_keys, applied: applied.log_id, membership: applied.membership, database })
-}
-
-fn check(rocks: &DB, group: GroupId) -> Result<LastKeys, rocksdb::Error> {
-    let mut last_keys = LastKeys::default();
-    read_all(rocks, |key, _| keys::ledger(group, key).into_iter().for_each(|key| last_keys.note(key)))?;
-    Ok(last_keys)
+    let last_request = LastRequest::read(database.rocks(), options.group);
+    let last_request = last_request.map_err(StateError::rocks("open", database.path()))?;
+    Ok(Hot { ledger, last_request, applied: applied.log_id, membership: applied.membership, database })
 }
 
 fn read_ledger(options: &StateOptions, database: &StateDb) -> Result<Ledger, StateError> {
@@ -78,11 +77,28 @@ impl Tables for Unchecked<'_> {
     fn scan(&self, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8])) {
         let Some(mut options) = Span::of(prefix).options(self.group) else { return };
         options.fill_cache(false);
-        self.unless_failed(|| {
-            walk(self.rocks.raw_iterator_opt(options), Direction::Forward, |key, value| {
-                visit(key, value);
-                ControlFlow::Continue(())
-            })
-        });
+        self.unless_failed(|| read_ahead(self.rocks.raw_iterator_opt(options), visit));
     }
+}
+
+/// Visits records that another thread reads: reading a million jobs takes about as long as indexing them.
+fn read_ahead(records: DBRawIterator<'_>, visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<(), rocksdb::Error> {
+    let (sender, pieces) = sync_channel(PIECES_AHEAD);
+    std::thread::scope(|scope| {
+        let reading = scope.spawn(move || {
+            let mut piece = Vec::new();
+            let walked = walk(records, Direction::Forward, |key, value| {
+                piece.push((key.to_vec(), value.to_vec()));
+                // Nobody takes the pieces after `visit` has panicked.
+                match piece.len() == PIECE_RECORDS && sender.send(std::mem::take(&mut piece)).is_err() {
+                    true => ControlFlow::Break(()),
+                    false => ControlFlow::Continue(()),
+                }
+            });
+            sender.send(piece).ok();
+            walked
+        });
+        pieces.into_iter().flatten().for_each(|(key, value)| visit(&key, &value));
+        reading.join().expect("reading does not panic")
+    })
 }

@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorla_ledger::ledger::Changes;
+use quorla_ledger::tables::Table;
 use quorla_ledger::{Records, Tables};
 use rocksdb::Direction;
 
@@ -12,6 +13,9 @@ use super::owned_snapshot::OwnedSnapshot;
 use super::recent::Recent;
 use super::walk::{self, Span};
 use crate::keys::{self, GroupId};
+
+/// A key and its value.
+type Record = (Vec<u8>, Vec<u8>);
 
 /// A failed read of the state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -159,6 +163,22 @@ impl View {
     ) -> Result<(), ViewError> {
         let direction = if is_reverse { Direction::Reverse } else { Direction::Forward };
         self.walk(Span::of(prefix).from(low).below(high), direction, visit)
+    }
+
+    /// The first `max` records of a table, without stepping over all that were deleted before them. Records that were deleted
+    /// after this view was made may be missing.
+    ///
+    /// # Errors
+    /// When the database can't be read.
+    pub fn oldest(&self, table: Table, max: usize) -> Result<Vec<Record>, ViewError> {
+        let (first_keys, mut oldest) = (&self.snapshot.database().first_keys, Vec::new());
+        self.scan_from(&table.prefix(), &first_keys.start(table), |key, value| {
+            oldest.push((key.to_vec(), value.to_vec()));
+            if oldest.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })?;
+        let first = oldest.first().map_or_else(|| vec![table as u8 + 1], |(key, _)| key.clone());
+        first_keys.raise(table, self.applied_index, first);
+        Ok(oldest)
     }
 
     fn unreadable(&self, error: &rocksdb::Error) -> ViewError {

@@ -28,7 +28,7 @@ target := $(or $(CARGO_TARGET_DIR),target)
 profile := $(target)/$(shell cksum < benches/release.profdata.gz | cut -d' ' -f1).profdata
 # Only code that the profile shows as hot is inlined freely; all other code is kept small. On x86-64, Rust's own linker
 # also merges identical functions.
-release_flags := $(addprefix -Cllvm-args=,-no-pgo-warn-mismatch -inline-threshold=30 -inlinehint-threshold=60 -pgso-lwss-only=false) \
+release_flags := $(addprefix -Cllvm-args=,-no-pgo-warn-mismatch -inline-threshold=30 -inlinehint-threshold=60 -hot-callsite-threshold=1000 -pgso-lwss-only=false) \
   $(if $(filter x86_64,$(shell uname -m)),-Clink-arg=-Wl$(comma)--icf=all)
 quorla := $(target)/release/quorla
 python := client/python/src

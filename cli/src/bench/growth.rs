@@ -105,11 +105,10 @@ impl Filling<'_> {
     /// Measures the rates, and adds them to the figures under this key and label.
     async fn measure(&mut self, key: &str, label: &str) -> Result<Rates, Fault> {
         let (mut submits, mut lists) = (Vec::new(), Vec::new());
-        for _ in 0..ROUNDS {
-            lists.push(self.lists_per_s().await?);
-        }
+        // Each list follows a round of submits, so it shows the same kind of jobs at every size: cancelled ones.
         for _ in 0..ROUNDS {
             submits.push(self.submits_per_s().await?);
+            lists.push(self.lists_per_s().await?);
         }
         let rates = Rates { submits_per_s: median(submits), lists_per_s: median(lists) };
         for (what, per_s) in [("submits", rates.submits_per_s), ("lists", rates.lists_per_s)] {

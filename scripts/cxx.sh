@@ -11,7 +11,7 @@ sources=rocksdb_lib_sources.txt # in the folder of the package, where its build 
 file=${!#} # the build script names it last
 [[ "$file" == rocksdb/*.cc && -r "$sources" ]] || exec "$@"
 
-# Quorla does not read RocksDB's counters for each thread. And no other library replaces its functions, so they may be inlined.
+# Quorla does not read RocksDB's per-thread performance counters. No other library replaces its functions, so they may be inlined.
 set -- "${@:1:$#-1}" -DNPERF_CONTEXT -DNIOSTATS_CONTEXT -fno-semantic-interposition "$file"
 
 # compression.cc is compiled alone: it includes a header from the folder of the build profile, so ccache can't reuse its

@@ -165,7 +165,7 @@ fn with_nodes(mut members: Members, ledger: &Ledger) -> Members {
 impl History for View {
     fn oldest(&self, table: Table, max: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
         // Retention looks again; what is broken shows where it is needed.
-        let oldest = Self::oldest(self, table, max);
+        let oldest = self.first_records(table, max);
         oldest.inspect_err(|error| tracing::warn!(%error, "read the oldest records")).unwrap_or_default()
     }
 }

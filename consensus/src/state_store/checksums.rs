@@ -1,15 +1,33 @@
-//! Has RocksDB compare every block of a database with its checksum. That is many times faster than reading all records, because
-//! no block is unpacked. The rocksdb crate lacks this call.
+//! Verifies the checksum of every block of a database, without decompressing it. That is many times faster than reading all
+//! records. The rocksdb crate lacks this call.
 #![allow(unsafe_code)]
 
 use std::ffi::CStr;
 use std::ptr::null_mut;
 
 use librocksdb_sys as ffi;
-use rocksdb::{AsRawPtr as _, DB};
+use rocksdb::{AsRawPtr as _, DB, ReadOptions};
 
 /// Reads all table files. The error is RocksDB's message. Blocks.
 pub(super) fn verify(rocks: &DB) -> Result<(), String> {
+    verify_blocks(rocks)?;
+    Ok(open_each_file(rocks)?)
+}
+
+/// Only a read makes RocksDB check that a file is the one that it has written, and not another intact one.
+fn open_each_file(rocks: &DB) -> Result<(), rocksdb::Error> {
+    for first_key in rocks.live_files()?.into_iter().filter_map(|file| file.start_key) {
+        let mut options = ReadOptions::default();
+        options.fill_cache(false);
+        options.set_iterate_upper_bound([first_key.as_slice(), &[0]].concat());
+        let mut records = rocks.raw_iterator_opt(options);
+        records.seek(first_key);
+        records.status()?;
+    }
+    Ok(())
+}
+
+fn verify_blocks(rocks: &DB) -> Result<(), String> {
     let mut error = null_mut();
     // SAFETY: the database stays open during the call, and RocksDB allows other threads to use it meanwhile.
     unsafe { ffi::rocksdb_verify_checksum(rocks.as_raw_ptr(), &raw mut error) };
@@ -21,5 +39,58 @@ pub(super) fn verify(rocks: &DB) -> Result<(), String> {
         let message = CStr::from_ptr(error).to_string_lossy().into_owned();
         ffi::rocksdb_free(error.cast());
         Err(message)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::{Path, PathBuf};
+
+    use rocksdb::Options;
+
+    use super::*;
+    use crate::damage::is_damage;
+    use crate::log_store::quiet_options;
+
+    fn open(path: &Path) -> DB {
+        let mut options = Options::default();
+        options.create_if_missing(true);
+        quiet_options(&mut options);
+        DB::open(&options, path).unwrap()
+    }
+
+    /// More table files than RocksDB looks at when it opens a database, in the order of their keys.
+    fn write_files(path: &Path) -> Vec<PathBuf> {
+        let rocks = open(path);
+        for file in 0..40_u8 {
+            (0..=u8::MAX).for_each(|key| rocks.put([file, key], blake3::hash(&[file, key]).as_bytes()).unwrap());
+            rocks.flush().unwrap();
+        }
+        rocks.wait_for_compact(&rocksdb::WaitForCompactOptions::default()).unwrap();
+        assert_eq!(verify(&rocks), Ok(()));
+        let mut files = rocks.live_files().unwrap();
+        files.sort_by(|one, other| one.start_key.cmp(&other.start_key));
+        files.iter().map(|file| path.join(file.name.trim_start_matches('/'))).collect()
+    }
+
+    #[test]
+    fn a_flipped_bit_is_damage() {
+        let directory = tempfile::tempdir().unwrap();
+        let files = write_files(directory.path());
+        let mut bytes = fs::read(&files[30]).unwrap();
+        bytes[5_000] ^= 1;
+        fs::write(&files[30], bytes).unwrap();
+        assert!(is_damage(&verify(&open(directory.path())).unwrap_err()));
+    }
+
+    #[test]
+    fn another_intact_file_is_damage() {
+        let directory = tempfile::tempdir().unwrap();
+        let files = write_files(directory.path());
+        fs::copy(&files[31], &files[30]).unwrap();
+        let rocks = open(directory.path());
+        assert_eq!(verify_blocks(&rocks), Ok(()));
+        assert!(is_damage(&verify(&rocks).unwrap_err()));
     }
 }

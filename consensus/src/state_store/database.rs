@@ -29,10 +29,11 @@ const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=rocksdb.F
 /// Most tables only grow at their end. If no file holds two tables, compaction moves the older files of such a table
 /// instead of writing them again.
 const FILES_BY_TABLE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=3}";
-/// Every flush touches all tables, so the whole first level is written again after this many flushes. It is about as large as
-/// they are together.
+/// Every flush touches all tables, so the whole first level is written again after this many flushes.
 const FLUSHES_PER_COMPACTION: i32 = 8;
+/// About the compressed size of those flushes.
 const FIRST_LEVEL_BYTES: u64 = 32 << 20;
+/// Twice RocksDB's default, which halves the memory for the indexes of files.
 const BLOCK_BYTES: usize = 8 << 10;
 /// File size in the first level; it doubles with each further level.
 const FILE_BYTES: u64 = 4 << 20;

@@ -37,7 +37,8 @@ impl FirstKeys {
         tables.entry(table).or_insert_with(whole).key.clone()
     }
 
-    /// A scan from [`Self::start`], in the view of this index, found nothing smaller than `first`.
+    /// Raises the bound to `first`, the first key that a scan has found in the view of this index, or to a smaller key that
+    /// was put since. A view that is older than the bound changes nothing.
     pub(super) fn raise(&self, table: Table, view_index: u64, first: Vec<u8>) {
         let Bounds { index, tables } = &mut *self.lock();
         if let Some(bound) = tables.get_mut(&table).filter(|bound| bound.since <= view_index) {

@@ -7,9 +7,8 @@ use std::path::Path;
 use rocksdb::{DB, Options};
 use serde::{Deserialize, Serialize};
 
-use super::{ContentHash, StateError, content_hash, database};
+use super::{ContentHash, StateError, checksums, content_hash, database};
 use crate::keys::GroupId;
-use crate::log_store::read_all;
 use crate::types::SnapshotMeta;
 use crate::{codec, sealed};
 
@@ -72,14 +71,14 @@ impl Manifest {
         tables.all(|file| known(file).is_none_or(|place| self.files[place] == *file))
     }
 
-    /// Reads all records, if that was not done when the snapshot was built. Otherwise a snapshot of a damaged state would
+    /// Checks all blocks, if the records were not read when the snapshot was built. Otherwise a snapshot of a damaged state would
     /// carry the damage to other nodes: the hashes of its files would hold. Blocks.
     pub(crate) fn verify_records(&self, snapshot: &Path) -> Result<(), StateError> {
         if self.content.hash != UNREAD {
             return Ok(());
         }
         self.verify(snapshot)?;
-        read_all(&open_checkpoint(snapshot)?, |_, _| ()).map_err(StateError::rocks(READ, snapshot))
+        checksums::verify(&open_checkpoint(snapshot)?).map_err(StateError::rocks(READ, snapshot))
     }
 
     pub(crate) fn write(&self, snapshot: &Path) -> Result<(), StateError> {

@@ -22,7 +22,7 @@ const PIECES_AHEAD: usize = 4;
 struct Unchecked<'a> {
     rocks: &'a DB,
     group: GroupId,
-    failed: OnceCell<rocksdb::Error>,
+    failed: OnceCell<String>,
 }
 
 /// The hot state of a database that is not written meanwhile. Blocks.
@@ -59,7 +59,7 @@ fn read_ledger(options: &StateOptions, database: &StateDb) -> Result<Ledger, Sta
 }
 
 impl Unchecked<'_> {
-    fn unless_failed<T>(&self, read: impl FnOnce() -> Result<T, rocksdb::Error>) -> Option<T> {
+    fn unless_failed<T>(&self, read: impl FnOnce() -> Result<T, String>) -> Option<T> {
         if self.failed.get().is_some() {
             return None;
         }
@@ -69,7 +69,7 @@ impl Unchecked<'_> {
 
 impl Records for Unchecked<'_> {
     fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
-        self.unless_failed(|| self.rocks.get(keys::state(self.group, key)))?
+        self.unless_failed(|| Ok(self.rocks.get(keys::state(self.group, key))?))?
     }
 }
 
@@ -82,23 +82,25 @@ impl Tables for Unchecked<'_> {
 }
 
 /// Visits records that another thread reads: reading a million jobs takes about as long as indexing them.
-fn read_ahead(records: DBRawIterator<'_>, visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<(), rocksdb::Error> {
+fn read_ahead(records: DBRawIterator<'_>, visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<(), String> {
     let (sender, pieces) = sync_channel(PIECES_AHEAD);
-    std::thread::scope(|scope| {
-        let reading = scope.spawn(move || {
-            let mut piece = Vec::new();
-            let walked = walk(records, Direction::Forward, |key, value| {
-                piece.push((key.to_vec(), value.to_vec()));
-                // Nobody takes the pieces after `visit` has panicked.
-                match piece.len() == PIECE_RECORDS && sender.send(std::mem::take(&mut piece)).is_err() {
-                    true => ControlFlow::Break(()),
-                    false => ControlFlow::Continue(()),
-                }
-            });
-            sender.send(piece).ok();
-            walked
+    let read = move || {
+        let mut piece = Vec::new();
+        let walked = walk(records, Direction::Forward, |key, value| {
+            piece.push((key.to_vec(), value.to_vec()));
+            // `send` fails only if `visit` has panicked.
+            match piece.len() == PIECE_RECORDS && sender.send(std::mem::take(&mut piece)).is_err() {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
         });
+        sender.send(piece).ok();
+        walked
+    };
+    std::thread::scope(|scope| {
+        let reading = std::thread::Builder::new().spawn_scoped(scope, read);
+        let reading = reading.map_err(|error| format!("start a thread: {error}"))?;
         pieces.into_iter().flatten().for_each(|(key, value)| visit(&key, &value));
-        reading.join().expect("reading does not panic")
+        Ok(reading.join().expect("reading does not panic")?)
     })
 }

@@ -170,13 +170,13 @@ impl View {
     ///
     /// # Errors
     /// When the database can't be read.
-    pub fn oldest(&self, table: Table, max: usize) -> Result<Vec<Record>, ViewError> {
+    pub fn first_records(&self, table: Table, max: usize) -> Result<Vec<Record>, ViewError> {
         let (first_keys, mut oldest) = (&self.snapshot.database().first_keys, Vec::new());
         self.scan_from(&table.prefix(), &first_keys.start(table), |key, value| {
             oldest.push((key.to_vec(), value.to_vec()));
             if oldest.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
-        let first = oldest.first().map_or_else(|| vec![table as u8 + 1], |(key, _)| key.clone());
+        let first = oldest.first().map_or_else(|| Span::of(&table.prefix()).end(), |(key, _)| key.clone());
         first_keys.raise(table, self.applied_index, first);
         Ok(oldest)
     }

@@ -26,6 +26,11 @@ impl Span {
         Self { start: prefix.to_vec(), end }
     }
 
+    /// The first key after these.
+    pub(super) fn end(self) -> Vec<u8> {
+        self.end
+    }
+
     /// Without the keys that are smaller than this one.
     pub(super) fn from(self, key: &[u8]) -> Self {
         Self { start: self.start.max(key.to_vec()), ..self }

@@ -2,7 +2,7 @@
 
 use quorla_consensus::{Lane, ReadLevel};
 use quorla_ledger::reply::{Refusal, Reply};
-use quorla_ledger::tables;
+use quorla_ledger::tables::{self, Table};
 
 use crate::cluster::{Cluster, fast};
 use crate::commands;
@@ -63,5 +63,22 @@ async fn a_leader_refuses_what_a_node_does_not_know_though_a_member_forwards_it_
     let replies = cluster.node((leader + 1) % 3).consensus.propose_many(Lane::Owner, commands).await.unwrap();
     assert!(is_registered(&replies[0]) && is_registered(&replies[2]), "{replies:?}");
     assert_eq!(replies[1], Reply::Refused(Refusal::CommandIsTooNew { node: "node-1".to_owned() }));
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_records_of_a_table_are_found_after_it_was_seen_empty() {
+    let cluster = Cluster::of(1, fast()).await;
+    let view = async || cluster.node(0).consensus.read(ReadLevel::Linearizable).await.unwrap();
+    let empty = view().await;
+    assert_eq!(empty.first_records(Table::Nodes, 2).unwrap(), []);
+    for number in 0..3 {
+        cluster.do_at(0, commands::register(number)).await;
+    }
+    assert_eq!(empty.first_records(Table::Nodes, 2).unwrap(), [], "an old view hides nothing from a newer one");
+    for max in [2, 3] {
+        assert_eq!(view().await.first_records(Table::Nodes, max).unwrap().len(), max);
+    }
+    drop(empty);
     cluster.stop_all().await;
 }

@@ -60,7 +60,7 @@ mod tests {
         DB::open(&options, path).unwrap()
     }
 
-    /// More table files than RocksDB looks at when it opens a database, in the order of their keys.
+    /// Table files in the order of their keys. When it opens a database, RocksDB looks at 16 of them, none from the middle.
     fn write_files(path: &Path) -> Vec<PathBuf> {
         let rocks = open(path);
         for file in 0..40_u8 {
@@ -78,9 +78,9 @@ mod tests {
     fn a_flipped_bit_is_damage() {
         let directory = tempfile::tempdir().unwrap();
         let files = write_files(directory.path());
-        let mut bytes = fs::read(&files[30]).unwrap();
+        let mut bytes = fs::read(&files[20]).unwrap();
         bytes[5_000] ^= 1;
-        fs::write(&files[30], bytes).unwrap();
+        fs::write(&files[20], bytes).unwrap();
         assert!(is_damage(&verify(&open(directory.path())).unwrap_err()));
     }
 
@@ -88,7 +88,7 @@ mod tests {
     fn another_intact_file_is_damage() {
         let directory = tempfile::tempdir().unwrap();
         let files = write_files(directory.path());
-        fs::copy(&files[31], &files[30]).unwrap();
+        fs::copy(&files[21], &files[20]).unwrap();
         let rocks = open(directory.path());
         assert_eq!(verify_blocks(&rocks), Ok(()));
         assert!(is_damage(&verify(&rocks).unwrap_err()));

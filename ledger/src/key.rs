@@ -2,6 +2,8 @@
 //!
 //! What a function remembers from one call with a key to the next is its state (R49). It lies in the tables only.
 
+use std::ops::RangeInclusive;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -9,7 +11,7 @@ use crate::{
     limits::KEY_BYTES_MAX,
     record::{JobRecord, JobState},
     spec::check::SpecFault,
-    units::Millis,
+    units::{Bytes, Millis},
 };
 
 /// The key of a job.
@@ -39,8 +41,8 @@ pub struct KeyRecord {
     pub calls: u64,
     /// The number of the newest version of the state; 0: there was none yet.
     pub version: u64,
-    /// The number of the oldest version that is kept.
-    pub version_first: u64,
+    /// The stored size of each version that is kept, the oldest first. So a version can be removed without reading it.
+    pub version_bytes: Vec<Bytes>,
     /// The size of the state; none: there is none now.
     pub state_bytes: Option<u64>,
     /// When the state was last changed.
@@ -88,6 +90,15 @@ pub enum StateSource {
         /// That version.
         to: u64,
     },
+}
+
+impl KeyRecord {
+    /// The numbers of the versions that are kept.
+    #[must_use]
+    pub fn versions(&self) -> RangeInclusive<u64> {
+        let kept = u64::try_from(self.version_bytes.len()).expect("there are a few");
+        self.version + 1 - kept..=self.version
+    }
 }
 
 /// Checks the key of a job.

@@ -179,7 +179,7 @@ pub const RESULT_BYTES_MAX: usize = api::RESULT_BYTES_MAX;
 /// Calls of a function with a key that are known by their idempotency keys when their requests are forgotten.
 pub const MESSAGES_KEPT: usize = 100;
 /// Versions of a state that are kept.
-pub const STATE_VERSIONS_KEPT: u64 = 10;
+pub const STATE_VERSIONS_KEPT: usize = 10;
 /// Bytes of all states, with their earlier versions. While there are more, calls that leave a state fail.
 pub const STATE_BYTES_MAX: u64 = 8 * 1_024 * 1_024 * 1_024;
 /// Jobs that are looked at for a deadlock, when one is about to wait.

@@ -18,7 +18,6 @@ use crate::{
     reply::{Refusal, Reply},
     spec::JobSpec,
     tables,
-    units::Bytes,
 };
 
 /// Bytes of one message in the record of a key. They count like a state.
@@ -177,7 +176,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// Stores the record of a key, or removes one that says nothing more.
     fn save_key(&mut self, name: FunctionKey<'_>, record: KeyRecord) {
-        match record.calls == 0 && record.version_first.max(1) > record.version {
+        match record.calls == 0 && record.version_bytes.is_empty() {
             true => {
                 let messages = u64::try_from(record.messages.len()).expect("there are a few");
                 self.meta().state_bytes.0 -= messages * MESSAGE_BYTES;
@@ -187,33 +186,28 @@ impl<R: Records> Transaction<'_, R> {
         }
     }
 
-    fn put_state(&mut self, name: FunctionKey<'_>, known: KeyRecord, from: StateSource, state: Option<Vec<u8>>) {
-        let (at, version) = (self.now(), known.version + 1);
-        let state_bytes = state.as_ref().map(|state| len(state).0);
-        let mut version_first = known.version_first.max(1);
-        let stored = self.put(tables::state(name, version), StateRecord { at, from, state });
+    fn put_state(&mut self, name: FunctionKey<'_>, mut known: KeyRecord, from: StateSource, state: Option<Vec<u8>>) {
+        while known.version_bytes.len() >= STATE_VERSIONS_KEPT {
+            self.forget_oldest_state(name, &mut known);
+        }
+        known.version += 1;
+        known.changed_at = self.now();
+        known.state_bytes = state.as_ref().map(|state| len(state).0);
+        let stored = self.put(tables::state(name, known.version), StateRecord { at: known.changed_at, from, state });
         self.meta().state_bytes.0 += stored.0;
-        if version - version_first >= STATE_VERSIONS_KEPT {
-            self.forget_state(name, version_first);
-            version_first += 1;
-        }
-        self.put(
-            tables::function_key(name),
-            KeyRecord { version, version_first, state_bytes, changed_at: at, ..known },
-        );
+        known.version_bytes.push(stored);
+        self.put(tables::function_key(name), known);
     }
 
-    fn forget_states(&mut self, name: FunctionKey<'_>, known: KeyRecord) {
-        for version in known.version_first.max(1)..=known.version {
-            self.forget_state(name, version);
+    fn forget_states(&mut self, name: FunctionKey<'_>, mut known: KeyRecord) {
+        while !known.version_bytes.is_empty() {
+            self.forget_oldest_state(name, &mut known);
         }
-        self.save_key(name, KeyRecord { version_first: known.version + 1, ..known });
+        self.save_key(name, known);
     }
 
-    fn forget_state(&mut self, name: FunctionKey<'_>, version: u64) {
-        let key = tables::state(name, version);
-        let bytes = self.read_bytes(&key).map_or(Bytes(0), |bytes| len(&bytes));
-        self.meta().state_bytes.0 -= bytes.0;
-        self.delete(key);
+    fn forget_oldest_state(&mut self, name: FunctionKey<'_>, known: &mut KeyRecord) {
+        self.delete(tables::state(name, *known.versions().start()));
+        self.meta().state_bytes.0 -= known.version_bytes.remove(0).0;
     }
 }

@@ -78,9 +78,8 @@ impl Dispatch {
         let view = self.look(move |dispatch| {
             let record = reading.key(named(&of))?.ok_or_else(|| unknown(attempt, &of))?;
             let newest = reading.keyed_calls(named(&of), KEY_CALLS_SHOWN_MAX)?;
-            let versions = (record.version_first.max(1)..=record.version).rev();
             let version = |number| Ok(reading.state(named(&of), number)?.map(|state| shown(number, &state)));
-            let versions: Result<Vec<Option<StateVersion>>, ErrorBody> = versions.map(version).collect();
+            let versions: Result<Vec<Option<StateVersion>>, ErrorBody> = record.versions().rev().map(version).collect();
             let versions = versions?.into_iter().flatten().collect();
             let names = reading.names_of(newest.iter().filter_map(view::last_node))?;
             let newest = newest.iter().map(|record| view::summary(record, &names)).collect();

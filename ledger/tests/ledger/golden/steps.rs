@@ -29,7 +29,7 @@ pub(super) fn check(golden: &mut Golden) {
     let key = KeyRecord {
         calls: 300,
         version: 7,
-        version_first: 2,
+        version_bytes: vec![Bytes(300), Bytes(28)],
         state_bytes: Some(4),
         changed_at: Millis(9),
         messages: vec![message],

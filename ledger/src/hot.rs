@@ -7,6 +7,7 @@ pub(crate) mod after;
 pub(crate) mod arrays;
 mod deadlock;
 pub(crate) mod definitions;
+mod dense_map;
 pub(crate) mod keys;
 pub(crate) mod nodes;
 pub(crate) mod queue;
@@ -15,15 +16,13 @@ pub(crate) mod quotas;
 pub(crate) mod steps;
 mod timers;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use self::{
     after::Dependents,
     arrays::Arrays,
     definitions::Definitions,
+    dense_map::DenseMap,
     keys::Keys,
     nodes::Nodes,
     queue::{Queue, Rank},
@@ -49,7 +48,7 @@ use crate::{
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Hot {
-    pub(crate) jobs: BTreeMap<JobId, HotJob>,
+    pub(crate) jobs: DenseMap<JobId, HotJob>,
     pub(crate) queues: Queues,
     pub(crate) queue: Queue,
     pub(crate) timers: Timers,
@@ -161,13 +160,10 @@ impl Hot {
     }
 
     fn set_due(&mut self, id: JobId, due: Option<Millis>) {
-        let job = self.jobs.get_mut(&id).expect("R5: a job that waits is live");
+        let job = self.jobs.value_mut(&id).expect("R5: a job that waits is live");
         let due = due.unwrap_or(NEVER);
-        if job.due != due {
-            self.timers.remove(job.due, id);
-            self.timers.insert(due, id);
-            job.due = due;
-        }
+        self.timers.replace(job.due, due, id);
+        job.due = due;
     }
 
     /// Takes a job out, with all that was derived from it.

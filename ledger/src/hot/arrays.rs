@@ -162,11 +162,8 @@ impl Hot {
             }
         }
         let due = progress.due(&record.timeouts, record.submitted_at);
-        if due != array.due {
-            self.timers.remove(array.due.unwrap_or(NEVER), id);
-            self.timers.insert(due.unwrap_or(NEVER), id);
-            array.due = due;
-        }
+        self.timers.replace(array.due.unwrap_or(NEVER), due.unwrap_or(NEVER), id);
+        array.due = due;
         if progress.reserved != array.reserved {
             if let Some(node) = array.reserved {
                 self.nodes.release(node);
@@ -202,8 +199,11 @@ impl Hot {
 
     /// The array's live tasks from an index on, with what planning knows of them.
     pub(crate) fn live_tasks(&self, array: JobId, from: u32) -> impl Iterator<Item = (JobId, &HotJob)> {
-        let last = self.arrays.find(array).map_or(from, |array| array.record.last.max(from));
-        self.jobs.range(array.task_at(from)..=array.task_at(last)).map(|(task, job)| (*task, job))
+        let last = array.task_at(self.arrays.find(array).map_or(from, |array| array.record.last.max(from)));
+        self.jobs
+            .iter_from(array.task_at(from))
+            .map(|(task, job)| (*task, job))
+            .take_while(move |(task, _)| *task <= last)
     }
 }
 

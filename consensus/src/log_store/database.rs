@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rocksdb::{DB, DBCompressionType, DBRecoveryMode, LogLevel, Options, ReadOptions, WriteBufferManager};
+use rustix::process::{Resource, getrlimit};
 
 use super::last_write::LastWrite;
 use super::mark::{self, GroupMark, MarkFile};
@@ -21,6 +22,7 @@ use crate::types::{LogId, Vote};
 /// WAL files that are kept for reuse: in-place writes sync almost twice as fast as growing files.
 const RECYCLED_FILES: usize = 4;
 const WRITE_BUFFER_BYTES: usize = 16 << 20;
+const OPEN_FILES_MIN: i32 = 256;
 const READ_AHEAD_BYTES: usize = 1 << 20;
 
 /// Why the log can't be opened.
@@ -212,11 +214,20 @@ fn options(buffers: &WriteBufferManager) -> Options {
 /// What both databases have in common: little memory, little noise.
 pub(crate) fn quiet(options: &mut Options) {
     options.set_max_background_jobs(2);
-    options.set_max_open_files(256);
+    options.set_max_open_files(open_files_max(getrlimit(Resource::Nofile).current));
+    // With several shards, each has only its share of that limit, and closes files long before the limit is reached.
+    options.set_table_cache_num_shard_bits(0);
     options.set_keep_log_file_num(2);
     options.set_max_log_file_size(1 << 20);
     options.set_log_level(LogLevel::Warn);
     options.set_stats_dump_period_sec(0);
+}
+
+/// The most files that one database keeps open: an eighth of the process's limit, but not fewer than [`OPEN_FILES_MIN`].
+/// Opening a file again reads its whole index and filter.
+fn open_files_max(of_process: Option<u64>) -> i32 {
+    let eighth = of_process.and_then(|files| i32::try_from(files / 8).ok());
+    eighth.unwrap_or(i32::MAX).max(OPEN_FILES_MIN)
 }
 
 /// Reads every block, so that its checksum is checked, and shows each record: opening a database looks at a few of them
@@ -262,4 +273,33 @@ fn assert_effective_options(path: &Path) -> Result<(), LogDatabaseError> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limit_of_open_files_follows_that_of_the_process() {
+        assert_eq!([Some(1_024), Some(65_536), None].map(open_files_max), [256, 8_192, i32::MAX]);
+    }
+
+    #[test]
+    fn table_files_stay_open_below_that_limit() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut options = Options::default();
+        options.create_if_missing(true);
+        options.set_disable_auto_compactions(true);
+        quiet(&mut options);
+        options.set_max_open_files(OPEN_FILES_MIN);
+        let rocks = DB::open(&options, directory.path()).unwrap();
+        for key in 0..230_u8 {
+            rocks.put([key], []).unwrap();
+            rocks.flush().unwrap();
+        }
+        (0..230).for_each(|key| assert!(rocks.get([key]).unwrap().is_some()));
+        let open = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|file| file.ok()?.path().read_link().ok());
+        let is_table = |path: &PathBuf| path.starts_with(directory.path()) && path.extension() == Some("sst".as_ref());
+        assert_eq!(open.filter(is_table).count(), 230);
+    }
 }

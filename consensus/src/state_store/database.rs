@@ -29,6 +29,9 @@ const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=rocksdb.F
 /// Most tables only grow at their end. If no file holds two tables, compaction moves the older files of such a table
 /// instead of writing them again.
 const FILES_BY_TABLE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=3}";
+/// RocksDB writes a file again after moving it to the last level, to drop old versions. This delays that by an hour: on a busy
+/// cluster, retention has deleted most of its records by then.
+const LAST_LEVEL_DELAY: &str = "bottommost_file_compaction_delay=3600";
 /// Every flush touches all tables, so the whole first level is written again after this many flushes.
 const FLUSHES_PER_COMPACTION: i32 = 8;
 /// About the compressed size of those flushes.
@@ -300,7 +303,8 @@ fn rocks_options(state: &StateOptions) -> Options {
     blocks.set_block_cache(&state.block_cache);
     blocks.set_block_size(BLOCK_BYTES);
     blocks.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
-    let options = Options::default().get_options_from_string(format!("{INSERT_HINTS};{FILES_BY_TABLE}"));
+    let options =
+        Options::default().get_options_from_string([INSERT_HINTS, FILES_BY_TABLE, LAST_LEVEL_DELAY].join(";"));
     let mut options = options.expect("RocksDB knows these options");
     options.set_level_zero_file_num_compaction_trigger(FLUSHES_PER_COMPACTION);
     options.set_max_bytes_for_level_base(FIRST_LEVEL_BYTES);

@@ -96,7 +96,7 @@ async fn send_whole(
     snapshot: &Arc<KeptSnapshot>,
 ) -> Result<SnapshotResponse<TypeConfig>, SnapshotError> {
     let kept = Arc::clone(snapshot);
-    match tokio::task::spawn_blocking(move || kept.verify_records()).await? {
+    match tokio::task::spawn_blocking(move || kept.verify_blocks()).await? {
         Err(error) if error.is_damage() => return Err(SnapshotError::Spoilt { path: snapshot.path().to_path_buf() }),
         verified => verified?,
     }

@@ -73,7 +73,7 @@ impl Manifest {
 
     /// Checks all blocks, if the records were not read when the snapshot was built. Otherwise a snapshot of a damaged state would
     /// carry the damage to other nodes: the hashes of its files would hold. Blocks.
-    pub(crate) fn verify_records(&self, snapshot: &Path) -> Result<(), StateError> {
+    pub(crate) fn verify_blocks(&self, snapshot: &Path) -> Result<(), StateError> {
         if self.content.hash != UNREAD {
             return Ok(());
         }
@@ -189,6 +189,6 @@ mod tests {
         let former = Manifest { files: Vec::new(), ..first };
         let manifest = Manifest::of_checkpoint(directory.path(), GROUP, Some(&former)).unwrap();
         assert!(manifest.verify(directory.path()).is_ok());
-        assert!(manifest.verify_records(directory.path()).unwrap_err().is_damage());
+        assert!(manifest.verify_blocks(directory.path()).unwrap_err().is_damage());
     }
 }

@@ -29,7 +29,7 @@ const FILES_BYTES: u64 = 1 << 20;
 /// What a snapshot is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// The log before it is deleted. Most such snapshots are never sent, so their records are read only when they are.
+    /// The log before it is deleted. Most such snapshots are never sent, so their blocks are checked only when they are.
     PurgeLog,
     /// A backup or a recovery, which needs the hash of all records.
     Copy,
@@ -41,7 +41,7 @@ pub struct KeptSnapshot {
     manifest: Manifest,
     shelved: AtomicBool,
     spoilt: AtomicBool,
-    /// Held while its records are read, so that several followers and repeated tries cost one reading.
+    /// Held while its blocks are checked, so that several followers and repeated tries cost one check.
     is_verified: Mutex<bool>,
 }
 
@@ -64,11 +64,11 @@ impl KeptSnapshot {
         &self.manifest.meta
     }
 
-    /// Checks that all its records can be read. Blocks.
-    pub(crate) fn verify_records(&self) -> Result<(), StateError> {
+    /// Checks the checksums of all its blocks, once. Blocks.
+    pub(crate) fn verify_blocks(&self) -> Result<(), StateError> {
         let mut is_verified = self.is_verified.lock().unwrap_or_else(PoisonError::into_inner);
         if !*is_verified {
-            self.manifest.verify_records(&self.path)?;
+            self.manifest.verify_blocks(&self.path)?;
             *is_verified = true;
         }
         Ok(())

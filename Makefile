@@ -26,9 +26,9 @@ comma := ,
 target := $(or $(CARGO_TARGET_DIR),target)
 # What the compiler is told of how the program runs under load. Its name follows its content, so that cargo sees a new one.
 profile := $(target)/$(shell cksum < benches/release.profdata.gz | cut -d' ' -f1).profdata
-# Only code that the profile shows as hot is inlined freely; all other code is kept small. On x86-64, Rust's own linker
-# also merges identical functions.
-release_flags := $(addprefix -Cllvm-args=,-no-pgo-warn-mismatch -inline-threshold=30 -inlinehint-threshold=60 -hot-callsite-threshold=1000 -pgso-lwss-only=false) \
+# Only code that the profile shows as hot is inlined freely; all other code is kept small, and functions are aligned to only 4
+# bytes. On x86-64, Rust's own linker also merges identical functions.
+release_flags := $(addprefix -Cllvm-args=,-no-pgo-warn-mismatch -inline-threshold=5 -inlinehint-threshold=20 -hot-callsite-threshold=1000 -pgso-lwss-only=false -align-all-functions=2) \
   $(if $(filter x86_64,$(shell uname -m)),-Clink-arg=-Wl$(comma)--icf=all)
 quorla := $(target)/release/quorla
 python := client/python/src

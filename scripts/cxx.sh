@@ -23,6 +23,10 @@ for at in "${!files[@]}"; do [ "${files[at]}" = "$file" ] && break; done
 ((at % group_files == 0)) || exec "${@:1:$#-1}" -x c++ /dev/null
 
 group=("${files[@]:at:group_files}")
+# These groups take next to no time under load, so they are compiled for size.
+case "${group[*]}" in
+    *db_impl_open.cc* | *io_posix.cc* | *trace_replay.cc* | rocksdb/utilities/*) set -- "${@:1:$#-1}" -Os "$file" ;;
+esac
 includes=()
 for other in "${group[@]:1}"; do includes+=(-include "$other"); done
 "$@" "${includes[@]}" && exit

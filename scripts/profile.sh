@@ -22,9 +22,10 @@ if [ -z "$profdata" ]; then
     profdata=$(compgen -G "$(rustc --print sysroot)/lib/rustlib/*/bin/llvm-profdata")
 fi
 
-# The same call as in `make release`, so that functions have the same names.
+# The same call as in `make release`, so that functions have the same names. The counters are placed before link-time
+# optimisation, so that slow step is left out.
 RUSTC_WRAPPER=$PWD/scripts/stable-symbols.sh RUSTFLAGS="-Cprofile-generate=$counts" CARGO_TARGET_DIR=$target \
-    cargo build --workspace --release --bins
+    CARGO_PROFILE_RELEASE_LTO=false cargo build --workspace --release --bins
 # Build scripts and macros were counted, too.
 rm -rf "$counts"
 

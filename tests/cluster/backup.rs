@@ -93,6 +93,7 @@ async fn whoever_leads_backs_up_what_it_leads() {
     settings.configuration = format!("[backup]\ntarget = {target:?}\nevery = \"1s\"\nkeep = 2\n");
     let mut trial = Trial::start(settings).await;
     let shell = Shell::of(&trial);
+    eventually_holds("the leader has created the target", async || place.path().join("target").exists()).await;
     let backed_up_by = async |leader: &str| {
         eventually("it backs up", async || {
             let listed = json(&shell.run(&["backup", "list", &target, "-o", "json"]).output().await.unwrap());
@@ -126,6 +127,8 @@ async fn whoever_leads_backs_up_what_it_leads() {
 async fn a_leader_that_lost_its_majority_makes_no_backup() {
     let place = tempfile::tempdir().unwrap();
     let target = text(&place.path().join("target"));
+    // The leader may lose its majority before it has created the target.
+    std::fs::create_dir(&target).unwrap();
     let mut settings = settings(3);
     settings.configuration = format!("[backup]\ntarget = {target:?}\nevery = \"1s\"\nkeep = 1000\n");
     let mut trial = Trial::start(settings).await;

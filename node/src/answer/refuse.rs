@@ -166,7 +166,7 @@ fn explain_step(refusal: &Refusal) -> (ErrorCode, String) {
             ErrorCode::InvalidRequest,
             format!("the step {step} needs a key that it can't get before this job has ended"),
         ),
-        Refusal::StateIsUnknown => (ErrorCode::NotFound, "there is no such state".into()),
+        Refusal::StateIsUnknown => (ErrorCode::NotFound, "the key or this version is unknown".into()),
         Refusal::StateIsInUse { job } => {
             (ErrorCode::JobHasNotEnded, format!("job {job} has begun with this state, and has not ended"))
         }
@@ -320,7 +320,7 @@ const fn hint(refusal: &Refusal) -> Option<&'static str> {
         Refusal::KeyIsHeldAbove { .. } | Refusal::StepWaitsForRequester { .. } => {
             Some("Use another key for the step, or none.")
         }
-        Refusal::StateIsUnknown => Some("`quorla agent info` shows the versions that are kept."),
+        Refusal::StateIsUnknown => Some("`quorla agent list` shows the keys, and `agent info` their versions."),
         Refusal::StateIsInUse { .. } => Some("Wait for its end, or cancel it."),
         Refusal::Token(refusal) => super::trust::token::hint(refusal),
         Refusal::StepDiffers { .. } => Some(

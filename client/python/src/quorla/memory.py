@@ -51,6 +51,5 @@ class Memory:
     def _check_key(self) -> None:
         if self.key is None:
             message = "use the state of a function: this call has no key"
-            raise Refused(
-                message, code="invalid_request", hint='Call it with one: quorla.call("chat", text, key="ann")'
-            )
+            hint = 'Give the call a key: `quorla call --key ann`, or key="ann" in Python.'
+            raise Refused(message, code="invalid_request", hint=hint)

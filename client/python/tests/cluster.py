@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -67,6 +68,7 @@ class Cluster:
             self.url = self._printed(r"Quorla runs at (http\S+)")
             self.link = self._printed(r" +(http\S+/console/login#\S+)")
             self.token = self.quorla("token", "create", "--role", "admin").strip()
+            self._await_gossip()
         except BaseException:
             print((here / "log").read_text())
             self.__exit__()
@@ -103,6 +105,13 @@ class Cluster:
         """The process id of each node, by its URL."""
         log = (Path(self._directory.name) / "log").read_text()
         return {url: int(pid) for pid, url in re.findall(r"process (\d+), quic \S+ (http\S+)", log)}
+
+    def _await_gossip(self) -> None:
+        """For a moment after the start, a node does not know the addresses of the others."""
+        until = time.monotonic() + PATIENCE
+        while not all(node["http_address"] for node in json.loads(fetch(f"{self.url}/v1/nodes", self.token))):
+            assert time.monotonic() < until, "the nodes did not find each other"
+            time.sleep(0.05)
 
     def _printed(self, pattern: str) -> str:
         """Waits for a line of the greeting."""

@@ -1,7 +1,7 @@
 //! What functions remember for their keys: kept with the call that succeeds, and with no other.
 
 use quorla_ledger::{
-    Records, codec,
+    Records, Tables, codec,
     command::{ChangeState, Command, EndAttempt, StateChange},
     ids::JobId,
     key::{FunctionKey, KeyRecord, StateRecord, StateSource},
@@ -129,5 +129,6 @@ fn some_versions_are_kept_and_a_key_that_is_of_no_more_use_is_forgotten() {
         assert_eq!(world.change(StateChange::Reset), Reply::StateChanged);
     }
     assert_eq!((world.count(Table::States), world.count(Table::FunctionKeys)), (0, 0));
+    world.tables.scan(&[], &mut |key, _| assert_ne!(key[0], Table::States as u8));
     assert_eq!(world.ledger.meta().state_bytes.0, 0);
 }

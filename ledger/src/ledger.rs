@@ -33,6 +33,11 @@ use crate::{
 pub trait Records {
     /// The value under a key of [`crate::tables`].
     fn read(&self, key: &[u8]) -> Option<Vec<u8>>;
+
+    /// The values under these keys, in the same order. A database finds neighbouring keys faster together than one by one.
+    fn read_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        keys.iter().map(|key| self.read(key)).collect()
+    }
 }
 
 /// The stored tables, for a rebuild.

@@ -53,13 +53,18 @@ impl Records for WrittenRecords<'_> {
         if !self.last_request.may_have(key) {
             return None;
         }
-        match self.rocks.get(keys::state(self.group, key)) {
-            Ok(value) => value,
-            Err(error) => {
-                self.failed.replace(Some(error.to_string()));
-                None
-            }
-        }
+        self.unless_failed(self.rocks.get(keys::state(self.group, key)))
+    }
+
+    fn read_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        let values = self.rocks.multi_get(keys.iter().map(|key| keys::state(self.group, key)));
+        values.into_iter().map(|value| self.unless_failed(value)).collect()
+    }
+}
+
+impl WrittenRecords<'_> {
+    fn unless_failed(&self, read: Result<Option<Vec<u8>>, rocksdb::Error>) -> Option<Vec<u8>> {
+        read.map_err(|error| self.failed.replace(Some(error.to_string()))).ok()?
     }
 }
 

@@ -22,8 +22,8 @@ impl<R: Records> Transaction<'_, R> {
         if jobs.len() > EXPIRED_JOBS_MAX {
             return Err(Refusal::CommandIsTooLarge);
         }
-        let ended: Option<Vec<JobRecord>> =
-            jobs.iter().map(|job| job.is_plain().then(|| self.ended_job(*job))?).collect();
+        let keys: Option<Vec<_>> = jobs.iter().map(|job| job.is_plain().then(|| tables::ended(*job))).collect();
+        let ended = keys.and_then(|keys| self.read_all::<JobRecord>(&keys));
         let ended = ended.ok_or(Refusal::ExpiryIsStale)?;
         let are_steps = ended.iter().any(|record| record.step_of().is_some());
         // A job that other jobs wait for is kept until they have been told how it ended.
@@ -53,8 +53,8 @@ impl<R: Records> Transaction<'_, R> {
         if !requests.is_sorted_by(|one, next| one < next) || !(too_old || too_many) {
             return Err(Refusal::ExpiryIsStale);
         }
-        let records: Option<Vec<RequestRecord>> =
-            requests.iter().map(|request| self.read(&tables::request(*request))).collect();
+        let keys: Vec<_> = requests.iter().copied().map(tables::request).collect();
+        let records = self.read_all::<RequestRecord>(&keys);
         for (request, record) in requests.iter().zip(records.ok_or(Refusal::ExpiryIsStale)?) {
             self.forget_request(*request, &record);
         }

@@ -115,11 +115,14 @@ impl<'l, R: Records> Transaction<'l, R> {
 
     /// The record under this key, as this entry has left it.
     pub(crate) fn read<T: DeserializeOwned>(&self, key: &[u8]) -> Option<T> {
-        let bytes = self.read_bytes(key)?;
-        let Some(Stored::V1(record)) = codec::decode(&bytes) else {
-            panic!("apply an entry: the record under key {key:02x?} cannot be decoded");
-        };
-        Some(record)
+        Some(decode(key, &self.read_bytes(key)?))
+    }
+
+    /// The records under all these keys, or `None` if one is missing.
+    pub(crate) fn read_all<T: DeserializeOwned>(&self, keys: &[Vec<u8>]) -> Option<Vec<T>> {
+        let stored = self.records.read_many(keys);
+        let record = |(key, stored)| Some(decode(key, self.changes.get(key).unwrap_or(stored).as_ref()?));
+        keys.iter().map(Vec::as_slice).zip(&stored).map(record).collect()
     }
 
     pub(crate) fn read_bytes(&self, key: &[u8]) -> Option<Vec<u8>> {
@@ -247,6 +250,13 @@ impl<'l, R: Records> Transaction<'l, R> {
         }
         link
     }
+}
+
+fn decode<T: DeserializeOwned>(key: &[u8], bytes: &[u8]) -> T {
+    let Some(Stored::V1(record)) = codec::decode(bytes) else {
+        panic!("apply an entry: the record under key {key:02x?} cannot be decoded");
+    };
+    record
 }
 
 fn cover(covered: &mut Vec<u8>, part: &[u8]) {

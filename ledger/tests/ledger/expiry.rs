@@ -60,6 +60,16 @@ fn only_ended_jobs_expire_each_once() {
 }
 
 #[test]
+fn an_expiry_sees_what_earlier_commands_of_its_entry_did() {
+    let (mut world, ..) = World::with_node(1);
+    let (stored, fresh) = (succeeded(&mut world), world.running(plain()));
+    let end = Command::EndAttempt(world.report(fresh, Exit::Code(0)));
+    let expire = |jobs: &[JobId]| Command::ExpireJobs { jobs: jobs.to_vec() };
+    let replies = world.apply(&[end, expire(&[stored, fresh]), expire(&[stored])]).replies;
+    assert_eq!(replies[1..], [Reply::Expired { records: 2 }, Reply::Refused(Refusal::ExpiryIsStale)]);
+}
+
+#[test]
 fn an_expiry_larger_than_its_bound_is_refused() {
     let mut world = World::new();
     let ids = |count: usize| (1..=count as u128).map(JobId).collect::<Vec<_>>();

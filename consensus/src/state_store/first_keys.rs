@@ -1,7 +1,8 @@
-//! Where the records of a table begin, for the tables that retention reads from their old end.
+//! Where the records of a table begin, for the tables that retention and lists read.
 //!
 //! RocksDB keeps a marker for each deleted record until it compacts the file. A scan from the start of a table would step over
-//! all records that retention has ever deleted, so removing n records would take time in the order of n squared.
+//! all records that retention has ever deleted, so removing n records would take time in the order of n squared. A scan of an
+//! empty table would search every file that was flushed recently.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -30,11 +31,17 @@ struct Bound {
 }
 
 impl FirstKeys {
-    /// Where a scan of this table may begin.
+    /// Where a scan of this table may begin, if it may miss records that were deleted after its view was made.
     pub(super) fn start(&self, table: Table) -> Vec<u8> {
+        self.start_in_view(table, u64::MAX)
+    }
+
+    /// Where a scan may begin that must see all records in the view of this index.
+    pub(super) fn start_in_view(&self, table: Table, view_index: u64) -> Vec<u8> {
         let Bounds { index, tables } = &mut *self.lock();
         let whole = || Bound { key: table.prefix().to_vec(), since: *index, smallest_put: None };
-        tables.entry(table).or_insert_with(whole).key.clone()
+        let bound = tables.entry(table).or_insert_with(whole);
+        if bound.since <= view_index { bound.key.clone() } else { table.prefix().to_vec() }
     }
 
     /// Raises the bound to `first`, the first key that a scan has found in the view of this index, or to a smaller key that
@@ -98,6 +105,8 @@ mod tests {
                 let (mut stored, index) = (views[views.len() - 1].clone(), views.len());
                 if step[0] % 3 == 0 {
                     let seen = index.saturating_sub(1 + usize::from(step[1] % 4));
+                    let start = first.start_in_view(TABLE, seen as u64);
+                    assert!(views[seen].first().is_none_or(|key| start <= *key), "seed {seed}");
                     let found = views[seen].range(first.start(TABLE)..).next().cloned();
                     first.raise(TABLE, seen as u64, found.unwrap_or(b"R".to_vec()));
                 } else {

@@ -149,20 +149,38 @@ impl View {
         self.walk(Span::of(prefix).below(below), Direction::Reverse, visit)
     }
 
-    /// As `scan`, from the key `low` up to, but without, the key `high`. With `is_reverse`, the largest key comes first.
+    /// Visits the records of a table from the key `low` up to, but without, the key `high`. With `is_reverse`, the largest key
+    /// comes first. Later scans usually skip what this one has found empty at the start of the table.
     ///
     /// # Errors
     /// When the database can't be read.
     pub fn scan_between(
         &self,
-        prefix: &[u8],
-        low: &[u8],
+        table: Table,
+        low: Option<&[u8]>,
         high: Option<&[u8]>,
         is_reverse: bool,
-        visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+        mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ViewError> {
+        let first_keys = &self.snapshot.database().first_keys;
+        let start = first_keys.start_in_view(table, self.applied_index);
+        let low = low.unwrap_or_default();
+        let span = Span::of(&table.prefix()).from(&start).from(low).below(high);
+        let mut first = span.end();
+        let mut reaches_start = low <= start.as_slice();
         let direction = if is_reverse { Direction::Reverse } else { Direction::Forward };
-        self.walk(Span::of(prefix).from(low).below(high), direction, visit)
+        self.walk(span, direction, |key, value| {
+            if key < first.as_slice() {
+                key.clone_into(&mut first);
+            }
+            let flow = visit(key, value);
+            reaches_start &= !is_reverse || flow.is_continue();
+            flow
+        })?;
+        if reaches_start && first > start {
+            first_keys.raise(table, self.applied_index, first);
+        }
+        Ok(())
     }
 
     /// The first `max` records of a table, without stepping over all that were deleted before them. Records that were deleted

@@ -27,8 +27,8 @@ impl Span {
     }
 
     /// The first key after these.
-    pub(super) fn end(self) -> Vec<u8> {
-        self.end
+    pub(super) fn end(&self) -> Vec<u8> {
+        self.end.clone()
     }
 
     /// Without the keys that are smaller than this one.

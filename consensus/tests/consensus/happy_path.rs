@@ -1,6 +1,11 @@
 //! What works when nothing fails.
 
-use quorla_consensus::{Lane, ReadLevel};
+use std::ops::ControlFlow;
+
+use quorla_consensus::{Lane, ReadLevel, View};
+use quorla_ledger::codec::encode_command;
+use quorla_ledger::command::{Command, Request};
+use quorla_ledger::ids::{JobId, Principal};
 use quorla_ledger::reply::{Refusal, Reply};
 use quorla_ledger::tables::{self, Table};
 
@@ -80,5 +85,66 @@ async fn the_first_records_of_a_table_are_found_after_it_was_seen_empty() {
         assert_eq!(view().await.first_records(Table::Nodes, max).unwrap().len(), max);
     }
     drop(empty);
+    cluster.stop_all().await;
+}
+
+/// The first `max` keys that a scan visits.
+fn keys_between(view: &View, table: Table, bounds: [Option<&[u8]>; 2], is_reverse: bool, max: usize) -> Vec<Vec<u8>> {
+    let mut keys = Vec::new();
+    let visit = |key: &[u8], _: &[u8]| {
+        keys.push(key.to_vec());
+        if keys.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    };
+    view.scan_between(table, bounds[0], bounds[1], is_reverse, visit).unwrap();
+    keys
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_scan_hides_records_from_a_later_one() {
+    let cluster = Cluster::of(1, fast()).await;
+    let view = async || cluster.node(0).consensus.read(ReadLevel::Linearizable).await.unwrap();
+    assert!(keys_between(&view().await, Table::Nodes, [None, None], true, 1).is_empty());
+    for number in 0..3 {
+        cluster.do_at(0, commands::register(number)).await;
+    }
+    let view = view().await;
+    let all: Vec<_> = view.first_records(Table::Nodes, 9).unwrap().into_iter().map(|(key, _)| key).collect();
+    let middle = Some(all[1].as_slice());
+    for (bounds, is_reverse, max, expected) in [
+        ([None, None], true, 1, &[2][..]),
+        ([middle, None], true, 9, &[2, 1]),
+        ([middle, None], false, 9, &[1, 2]),
+        ([middle, middle], false, 9, &[]),
+        ([None, middle], true, 9, &[0]),
+        ([None, None], false, 1, &[0]),
+    ] {
+        let expected: Vec<_> = expected.iter().map(|place| all[*place].clone()).collect();
+        assert_eq!(keys_between(&view, Table::Nodes, bounds, is_reverse, max), expected);
+        assert_eq!(
+            keys_between(&view, Table::Nodes, [None, None], false, 9),
+            all,
+            "after {bounds:?} {is_reverse} {max}"
+        );
+    }
+    drop(view);
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_view_keeps_a_record_that_later_scans_have_found_deleted() {
+    let cluster = Cluster::of(1, fast()).await;
+    let consensus = &cluster.node(0).consensus;
+    let view_after = async |paused: bool| {
+        let id = JobId::from_parts(consensus.ledger_time().0, paused.into());
+        let request = Request { principal: Principal([1; 32]), id, key: None };
+        let command = Command::PauseQueue { request, queue: "night".to_owned(), paused, reason: None };
+        cluster.do_at(0, encode_command(&command)).await;
+        consensus.read(ReadLevel::Linearizable).await.unwrap()
+    };
+    let (old, new) = (view_after(true).await, view_after(false).await);
+    for (view, expected) in [(&new, 0), (&new, 0), (&old, 1), (&new, 0)] {
+        assert_eq!(keys_between(view, Table::Queues, [None, None], true, 9).len(), expected);
+    }
+    drop((old, new));
     cluster.stop_all().await;
 }

@@ -267,10 +267,11 @@ impl Reading {
     }
 
     fn within(&self, table: Table, span: &Span, mut visit: impl FnMut(&[u8]) -> ControlFlow<()>) -> Read<()> {
-        let (prefix, key) = (table.prefix(), |id: u128| [table.prefix().as_slice(), &id.to_be_bytes()].concat());
-        let (low, high) = (key(span.low), span.high.map(key));
+        let key = |id: u128| [table.prefix().as_slice(), &id.to_be_bytes()].concat();
+        let (low, high) = ((span.low > 0).then(|| key(span.low)), span.high.map(key));
         let is_reverse = span.order == ListOrder::Newest;
-        let walked = self.view.scan_between(&prefix, &low, high.as_deref(), is_reverse, |_, value| visit(value));
+        let walked =
+            self.view.scan_between(table, low.as_deref(), high.as_deref(), is_reverse, |_, value| visit(value));
         walked.map_err(|error| unreadable(&error))
     }
 

@@ -5,8 +5,9 @@
 //! more than the attempts themselves (measured on ext4: 650 attempts/s instead of 1,600).
 
 use std::ffi::{CStr, CString};
+use std::mem::MaybeUninit;
 
-use rustix::fs::{Dir, Mode, OFlags};
+use rustix::fs::{Mode, OFlags, RawDir};
 use rustix::io::Errno;
 use rustix::process::{Gid, Uid};
 
@@ -14,6 +15,8 @@ use crate::process::spec::User;
 
 /// Spares kept for later; as many as attempts are likely to run at once.
 const SPARES_MAX: usize = 64;
+/// Room for `.`, `..` and one entry with the longest name.
+const ENTRIES_BYTES: usize = 512;
 
 #[derive(Default)]
 pub(super) struct FreshDirectories {
@@ -76,11 +79,18 @@ fn is_as_new(directory: &CStr) -> bool {
     let Ok(opened) = rustix::fs::open(directory, flags, Mode::empty()) else {
         return false;
     };
-    let Ok(mut entries) = Dir::read_from(&opened) else {
+    let Ok(stat) = rustix::fs::fstat(&opened) else {
         return false;
     };
-    let own = rustix::fs::fstat(&opened).is_ok_and(|stat| stat.st_uid == rustix::process::geteuid().as_raw());
-    let empty =
-        own && entries.all(|entry| entry.is_ok_and(|entry| matches!(entry.file_name().to_bytes(), b"." | b"..")));
-    empty && rustix::fs::fchmod(&opened, Mode::RWXU).is_ok()
+    let mut buffer = [MaybeUninit::uninit(); ENTRIES_BYTES];
+    let mut entries = RawDir::new(&opened, &mut buffer);
+    while let Some(entry) = entries.next() {
+        if !entry.is_ok_and(|entry| matches!(entry.file_name().to_bytes(), b"." | b"..")) {
+            return false;
+        }
+    }
+    // A change of the mode is written to the journal, even if it changes nothing.
+    let is_private =
+        || Mode::from_raw_mode(stat.st_mode) == Mode::RWXU || rustix::fs::fchmod(&opened, Mode::RWXU).is_ok();
+    stat.st_uid == rustix::process::geteuid().as_raw() && is_private()
 }

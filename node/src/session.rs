@@ -135,6 +135,7 @@ async fn serve(
     let mut requests = pin!(try_unfold(reader, |mut reader| async move {
         Ok::<_, ClientStreamError>(answerer.admit(&mut reader).await?.map(|admitted| (admitted, reader)))
     }));
+    let mut closing = pin!(closed(&mut ending));
     let mut reading = true;
     while reading || !answers.is_empty() {
         tokio::select! {
@@ -144,7 +145,7 @@ async fn serve(
                 gather(&mut answers, &mut writer)?;
                 writer.flush().await?;
             }
-            () = closed(&mut ending), if reading => reading = false,
+            () = &mut closing, if reading => reading = false,
             admitted = requests.next(), if reading => match admitted.transpose()? {
                 Some(admitted) => answers.push(answerer.answer(admitted).boxed()),
                 None => reading = false,

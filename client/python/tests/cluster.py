@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +22,14 @@ PATIENCE = 60
 """Seconds; only what hangs takes as long."""
 LEASH = "import ctypes, os, sys; ctypes.CDLL(None).prctl(1, 2); os.execv(sys.argv[1], sys.argv[1:])"
 """Runs a program that gets SIGINT when its parent process dies (PR_SET_PDEATHSIG), even by SIGKILL."""
+
+
+def tries() -> Iterator[None]:
+    """Yields at once, and then after each short pause until `PATIENCE` is over."""
+    deadline = time.monotonic() + PATIENCE
+    while time.monotonic() < deadline:
+        yield
+        time.sleep(0.05)
 
 
 def fetch(url: str, token: str) -> str:
@@ -108,10 +116,8 @@ class Cluster:
 
     def _await_gossip(self) -> None:
         """For a moment after the start, a node does not know the addresses of the others."""
-        until = time.monotonic() + PATIENCE
-        while not all(node["http_address"] for node in json.loads(fetch(f"{self.url}/v1/nodes", self.token))):
-            assert time.monotonic() < until, "the nodes did not find each other"
-            time.sleep(0.05)
+        listings = (json.loads(fetch(f"{self.url}/v1/nodes", self.token)) for _ in tries())
+        assert any(all(node["http_address"] for node in nodes) for nodes in listings), "the nodes did not meet"
 
     def _printed(self, pattern: str) -> str:
         """Waits for a line of the greeting."""

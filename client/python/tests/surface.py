@@ -9,14 +9,13 @@ import json
 import re
 import shutil
 import sys
-import time
 from pathlib import Path
 
 import library
 import outputs
 import package
 import sources
-from cluster import PATIENCE, Cluster, fetch
+from cluster import Cluster, fetch, tries
 from offer import Offer, Offers
 from openapi import Document
 from sources import ROOT
@@ -55,17 +54,16 @@ def environment_of_jobs(cluster: Cluster) -> Offer:
 def exposed(cluster: Cluster, awaited: set[str]) -> Offers:
     """The metrics of all nodes with their labels. Some come late; those that never come are missing."""
     nodes = json.loads(fetch(f"{cluster.url}/v1/nodes", cluster.token))
-    until = time.monotonic() + PATIENCE
-    while True:
-        found: dict[str, set[str]] = {}
+    found: dict[str, set[str]] = {}
+    for _ in tries():
         for node in nodes:
             text = fetch(f"http://{node['http_address']}/metrics", cluster.token)
             for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE):
                 series = re.findall(rf"^{name}(?:_bucket|_sum|_count)?{{(.*)}} ", text, re.MULTILINE)
                 found.setdefault(name, set()).update({kind}, re.findall(r"(\w+)=\"", ",".join(series)))
-        if found.keys() >= awaited or time.monotonic() > until:
-            return {name: Offer(has) for name, has in found.items()}
-        time.sleep(0.1)
+        if found.keys() >= awaited:
+            break
+    return {name: Offer(has) for name, has in found.items()}
 
 
 def read(file: Path) -> Surface:

@@ -5,14 +5,13 @@ from __future__ import annotations
 import json
 import os
 import signal
-import time
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 import urllib3
 from assistant import CANCEL, CURRENT, GET, PREVIOUS, UPDATE, TaskParams, Tasks, command, connected, marked
-from cluster import PATIENCE, PROGRAM, Cluster
+from cluster import PATIENCE, PROGRAM, Cluster, tries
 from mcp import MCPError, StdioServerParameters
 from mcp_types import ElicitResult, TextContent
 
@@ -238,12 +237,13 @@ def test_headers_are_checked(cluster: Cluster, changed: dict[str, str | None], s
 
 async def test_assistants_continue_after_their_node_is_killed() -> None:
     with Cluster(nodes=4) as cluster:
-        nodes: dict[str, dict[str, Any]] = {}
-        deadline = time.monotonic() + PATIENCE
-        # A node that is slow to answer is listed without its HTTP address.
-        while not all(nodes.get(role, {}).get("http_address") for role in ["leader", "worker"]):
-            assert time.monotonic() < deadline, nodes
+        for _ in tries():
             nodes = {node["role"]: node for node in json.loads(cluster.quorla("node", "list", "-o", "json"))}
+            # A node that is slow to answer is listed without its HTTP address.
+            if all(nodes.get(role, {}).get("http_address") for role in ["leader", "worker"]):
+                break
+        else:
+            pytest.fail(f"no leader or no worker has an address: {nodes}")
         leader, worker = (f"http://{nodes[role]['http_address']}" for role in ["leader", "worker"])
         # Jobs run on the node without a ledger, so that none has to wait for the lease of the dead node to end.
         cluster.quorla("node", "label", nodes["worker"]["name"], "zone=safe")

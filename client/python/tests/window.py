@@ -5,12 +5,10 @@ from __future__ import annotations
 import shlex
 import subprocess
 import tempfile
-import time
 from collections.abc import Callable
 
-from cluster import PATIENCE, PROGRAM
+from cluster import PATIENCE, PROGRAM, tries
 
-LOOK_EVERY = 0.05
 PROMPT = "local>"
 
 
@@ -66,7 +64,4 @@ class Window:
         self.until(lambda: text in self.text(), f"shows {text!r}")
 
     def until(self, holds: Callable[[], object], claim: str) -> None:
-        deadline = time.monotonic() + PATIENCE
-        while not holds():
-            assert time.monotonic() < deadline, f"the window never {claim}:\n{self.look()}"
-            time.sleep(LOOK_EVERY)
+        assert any(holds() for _ in tries()), f"the window never {claim}:\n{self.look()}"

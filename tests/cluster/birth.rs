@@ -36,10 +36,11 @@ async fn machines_become_a_cluster_by_the_documented_commands() {
     let mut machines = founded().await;
     let second = join(&mut machines, "n2").await;
     join(&mut machines, "n3").await;
-    eventually_holds("all three vote", async || {
+    eventually_holds("all three vote, and gossip shows them", async || {
         let nodes = machines.run(&["node", "list", "-o", "json"]).await;
         let votes = |role: &str| nodes.stdout.matches(&format!("\"role\": \"{role}\"")).count();
-        nodes.code == Some(0) && votes("leader") == 1 && votes("follower") == 2
+        let reachable = nodes.stdout.matches("\"reachable\": true").count();
+        nodes.code == Some(0) && votes("leader") == 1 && votes("follower") == 2 && reachable == 3
     })
     .await;
     for name in ["n1", "n2", "n3"] {

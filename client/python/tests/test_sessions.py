@@ -67,7 +67,12 @@ def kill(cluster: Cluster, node: str) -> None:
 @pytest.mark.parametrize(
     "use",
     [
-        (["vim", "-u", "NONE", "-N", "-i", "NONE", "-n", "+set ruler", "file"], "1,1", ["5G", "A界x", "Escape"], "5,3"),
+        (
+            ["vim", "-u", "NONE", "-N", "-i", "NONE", "-n", "+set ruler", "file"],
+            "1,1",
+            ["5G", "A界x", "Escape", "7G"],
+            "7,1",
+        ),
         (["less", "-N", "file"], "line 1:", ["/line 40", "Enter"], "line 58"),
         (["env", "HTOPRC=htoprc", "htop", "--pid", "1"], "F10", ["/", "x"], "Search:"),
         ([sys.executable, "-q"], ">>>", ["print('語' * 3)", "Enter", "1 + 2"], ">>> 1 + 2"),

@@ -54,8 +54,8 @@ def environment_of_jobs(cluster: Cluster) -> Offer:
 def exposed(cluster: Cluster, awaited: set[str]) -> Offers:
     """The metrics of all nodes with their labels. Some come late; those that never come are missing."""
     nodes = json.loads(fetch(f"{cluster.url}/v1/nodes", cluster.token))
-    found: dict[str, set[str]] = {}
     for _ in tries():
+        found: dict[str, set[str]] = {}
         for node in nodes:
             text = fetch(f"http://{node['http_address']}/metrics", cluster.token)
             for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE):

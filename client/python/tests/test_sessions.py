@@ -70,8 +70,8 @@ def kill(cluster: Cluster, node: str) -> None:
         (
             ["vim", "-u", "NONE", "-N", "-i", "NONE", "-n", "+set ruler", "file"],
             "1,1",
-            ["5G", "A界x", "Escape", "7G"],
-            "7,1",
+            ["5G", "A界x", "Escape", "7G", "$"],
+            "7,3",
         ),
         (["less", "-N", "file"], "line 1:", ["/line 40", "Enter"], "line 58"),
         (["env", "HTOPRC=htoprc", "htop", "--pid", "1"], "F10", ["/", "x"], "Search:"),

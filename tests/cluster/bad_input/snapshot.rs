@@ -62,6 +62,12 @@ async fn known(trial: &Trial) -> usize {
 }
 
 async fn damaged_ones_are_not_installed(trial: &mut Trial) {
+    // With the default distance between snapshots, none is due that would replace a damaged one before it is sent.
+    for position in 0..3 {
+        trial.node(position).environment(Vec::new());
+        trial.cluster.restart(position).await.unwrap();
+    }
+    trial.cluster.wait_formed().await.unwrap();
     let follower = (trial.leader().await + 1) % 3;
     let former = trial.view_of(follower).await.raft_id;
     trial.node(follower).kill().await.unwrap();

@@ -76,12 +76,8 @@ async fn whoever_waits_for_a_job_is_told_when_its_node_is_gone() {
     for other in &others {
         trial.client.undrain_node(other, None).await.unwrap();
     }
-    // Gossip can lose only a node that it has seen.
     for position in 0..3 {
-        eventually_holds("gossip shows it all nodes", async || {
-            trial.pinned(position).await.status().await.unwrap().nodes.iter().all(|node| node.reachable)
-        })
-        .await;
+        trial.sees_all_nodes(position).await;
     }
 
     trial.node(leader).kill().await.unwrap();

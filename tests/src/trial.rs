@@ -135,6 +135,18 @@ impl Trial {
         .await;
     }
 
+    /// Waits until gossip has shown all nodes to this one. Gossip can lose only a node that it has seen.
+    ///
+    /// # Panics
+    /// When the node does not answer.
+    pub async fn sees_all_nodes(&self, position: usize) {
+        let client = self.pinned(position).await;
+        eventually_holds("gossip shows it all nodes", async || {
+            client.status().await.expect("the node answers").nodes.iter().all(|node| node.reachable)
+        })
+        .await;
+    }
+
     /// Waits until the job's latest attempt is assigned, and gives the job.
     pub async fn running(&self, job: JobId) -> JobView {
         eventually("the job runs", async || {

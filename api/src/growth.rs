@@ -93,9 +93,6 @@ impl Growth {
     /// # Errors
     /// When bincode can't write the type.
     pub fn encode<T: Serialize + ?Sized>(&self, value: &T, bytes: &mut Vec<u8>) -> Result<u8, EncodeError> {
-        if self.rows.is_empty() {
-            return write(value, bytes).map(|()| 1);
-        }
         let begin = bytes.len();
         let mut version = 1;
         loop {
@@ -147,13 +144,10 @@ impl Growth {
             }
             rest => (1, rest),
         };
-        let (value, used) = if version >= self.newest {
-            bincode::serde::borrow_decode_from_slice(rest, config)?
-        } else {
-            let needed = Cell::new(version);
-            let past = Past { table: self, version, needed: &needed };
-            bincode::serde::seed_decode_from_slice(AsOf { inner: PhantomData::<T>, past }, rest, config)?
-        };
+        // Plain bincode could read the newest version, but the program would then have two decoders for every type.
+        let needed = Cell::new(version);
+        let seed = AsOf { inner: PhantomData::<T>, past: Past { table: self, version, needed: &needed } };
+        let (value, used) = bincode::serde::seed_decode_from_slice(seed, rest, config)?;
         Ok((value, used + bytes.len() - rest.len()))
     }
 }

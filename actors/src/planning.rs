@@ -31,7 +31,7 @@ mod schedules;
 const ASSIGNMENTS_MAX: usize = 256;
 /// After a plan that found nothing, before the next one: planning looks at every node for each demand.
 const FRUITLESS_PAUSE: Millis = Millis(50);
-/// Between two looks at the oldest history, when the last one found nothing to remove.
+/// Between two looks at the oldest history, when the last one found nothing to remove. Under load it ends earlier.
 const RETENTION_PAUSE: Millis = Millis(5_000);
 
 /// Expiries of jobs that are on their way together: one at a time would be slower than jobs can end.
@@ -196,6 +196,7 @@ impl Planner {
         }
         proposals.extend(self.assignments(ledger, boot));
         proposals.extend(self.assertion(ledger.meta()));
+        self.retain_again_at.retain(|task, _| !self.retention.is_far_behind(*task, ledger.meta()));
         self.sent(proposals)
     }
 

@@ -21,6 +21,13 @@ use quorla_ledger::{
     units::{Bytes, Millis},
 };
 
+use super::Task;
+
+/// Retention does not pause while there are this many records, or bytes, beyond a limit. All that a busy cluster adds during a
+/// whole pause would take so long to remove that other requests would notice it.
+pub(super) const SURPLUS_RECORDS_MAX: u64 = 480;
+pub(super) const SURPLUS_BYTES_MAX: u64 = 256 << 10;
+
 /// Stored records, oldest first.
 pub trait History: Records {
     /// The first records of a table in key order, at most `max`.
@@ -70,6 +77,20 @@ impl Default for Retention {
 }
 
 impl Retention {
+    /// Whether the ledger's counts show that this task has much to remove.
+    pub(super) fn is_far_behind(&self, task: Task, meta: &MetaRecord) -> bool {
+        let too_many = |count: u64, max| count.saturating_sub(max) >= SURPLUS_RECORDS_MAX;
+        let too_large = |bytes: Bytes, max: Bytes| bytes.0.saturating_sub(max.0) >= SURPLUS_BYTES_MAX;
+        match task {
+            Task::ExpireJobs => {
+                too_many(meta.ended_jobs, self.jobs_max) || too_large(meta.ended_bytes, self.jobs_bytes_max)
+            }
+            Task::ExpireRequests => too_many(meta.requests, DEDUP_RECORDS_MAX),
+            Task::ExpireEvents => too_large(meta.event_bytes, self.events_bytes_max),
+            _ => false,
+        }
+    }
+
     /// Ended jobs to remove, oldest end first.
     pub(super) fn jobs(&self, meta: &MetaRecord, history: &dyn History, now: Millis, max: usize) -> Vec<JobId> {
         let mut surplus = meta.ended_jobs.saturating_sub(self.jobs_max);

@@ -13,14 +13,18 @@ use quorla_ledger::{
     command::{DrainNode, DrainOrder, EndAttempt, RegisterNode, Request, Submit},
     defect::Defect,
     ids::{BootId, Fence, JobId, NodeKey, Principal},
-    limits::HASH_KEPT_EVERY,
+    limits::{DEDUP_RECORDS_MAX, HASH_KEPT_EVERY},
     memory::MemoryTables,
     outcome::{AttemptEnd, Exit, Tails, Usage},
+    record::MetaRecord,
     spec::{Backoff, Demand, JobSpec, Kill, Limits, Resources, RetryPolicy, Timeouts},
     units::{Bytes, MilliCpu, Millis},
 };
 
-use super::{Planner, Proposal, Task, Ticket, retention::Retention};
+use super::{
+    EXPIRIES, Planner, Proposal, Task, Ticket,
+    retention::{Retention, SURPLUS_BYTES_MAX, SURPLUS_RECORDS_MAX},
+};
 
 /// A ledger with its tables and a clock.
 struct World {
@@ -261,6 +265,40 @@ fn expiries_of_jobs_go_in_several_commands_and_keep_nothing_else_waiting() {
     let replies = world.carry_out(jobs);
     assert!(replies.iter().all(|reply| matches!(reply, Reply::Expired { .. })), "{replies:?}");
     assert_eq!(world.ledger.meta().ended_jobs, 0);
+}
+
+#[test]
+fn a_pause_of_retention_ends_when_many_jobs_are_beyond_the_limit() {
+    let mut world = World::new(Retention { jobs_max: 1, ..Retention::default() });
+    world.register();
+    assert!(world.retain().is_empty());
+    for surplus in 0..=SURPLUS_RECORDS_MAX {
+        assert!(!world.planner.retention_is_due(world.now), "before a surplus of {surplus}");
+        let job = world.submit(u128::from(surplus) + 1, None);
+        world.end(job);
+        world.plan();
+    }
+    let expiry = world.retain();
+    world.carry_out(expiry);
+    assert_eq!(world.ledger.meta().ended_jobs, 1);
+}
+
+#[test]
+fn each_surplus_concerns_only_the_task_that_removes_it() {
+    let retention = Retention::default();
+    let empty = World::new(retention).ledger.meta().clone();
+    let behind = |meta| EXPIRIES.into_iter().filter(|task| retention.is_far_behind(*task, &meta)).collect::<Vec<_>>();
+    for (less, is_behind) in [(1, false), (0, true)] {
+        let beyond = |max: Bytes| Bytes(max.0 + SURPLUS_BYTES_MAX - less);
+        let requests = DEDUP_RECORDS_MAX + SURPLUS_RECORDS_MAX - less;
+        for (meta, task) in [
+            (MetaRecord { ended_bytes: beyond(retention.jobs_bytes_max), ..empty.clone() }, Task::ExpireJobs),
+            (MetaRecord { event_bytes: beyond(retention.events_bytes_max), ..empty.clone() }, Task::ExpireEvents),
+            (MetaRecord { requests, ..empty.clone() }, Task::ExpireRequests),
+        ] {
+            assert_eq!(behind(meta), Vec::from_iter(is_behind.then_some(task)));
+        }
+    }
 }
 
 #[test]

@@ -77,7 +77,7 @@ async fn whoever_waits_for_a_job_is_told_when_its_node_is_gone() {
         trial.client.undrain_node(other, None).await.unwrap();
     }
     for position in 0..3 {
-        trial.sees_all_nodes(position).await;
+        trial.wait_for_gossip(position).await;
     }
 
     trial.node(leader).kill().await.unwrap();

@@ -17,7 +17,7 @@ async fn a_minority_refuses_writes_and_fresh_reads_and_answers_stale_ones() {
     let leader = trial.leader().await;
     let left = (leader + 1) % 3;
     eventually_holds("the follower knows the job", async || knows(&trial.pinned(left).await, job).await).await;
-    trial.sees_all_nodes(left).await;
+    trial.wait_for_gossip(left).await;
     trial.node(leader).kill().await.unwrap();
     trial.node((leader + 2) % 3).freeze().unwrap();
 

@@ -135,11 +135,11 @@ impl Trial {
         .await;
     }
 
-    /// Waits until gossip has shown all nodes to this one. Gossip can lose only a node that it has seen.
+    /// Waits until this node sees all nodes as reachable. Gossip reports a node as down only after it has seen it up.
     ///
     /// # Panics
     /// When the node does not answer.
-    pub async fn sees_all_nodes(&self, position: usize) {
+    pub async fn wait_for_gossip(&self, position: usize) {
         let client = self.pinned(position).await;
         eventually_holds("gossip shows it all nodes", async || {
             client.status().await.expect("the node answers").nodes.iter().all(|node| node.reachable)

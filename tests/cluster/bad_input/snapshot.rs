@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use quorla_client::{JobId, JobRequest, ListQuery};
 use quorla_tests::disk::lines_with;
 use quorla_tests::eventually::eventually_holds;
+use quorla_tests::load::more_than_a_log_keeps;
 use quorla_tests::trial::{Trial, settings, with};
 
-/// More entries than a log keeps below a snapshot, and so many bytes that there are several snapshots.
-const JOBS: usize = 2_600;
-const PAYLOAD_BYTES: usize = 2 << 10;
+/// So many bytes that there are several snapshots.
+const JOBS: usize = 650;
+const PAYLOAD_BYTES: usize = 8 << 10;
 /// Later than any test runs.
 const IN_A_DAY_MS: u64 = 86_400_000;
 
@@ -18,7 +19,9 @@ const IN_A_DAY_MS: u64 = 86_400_000;
 async fn a_snapshot_that_fails_costs_nothing_and_a_damaged_one_is_never_installed() {
     let settings = with(settings(3), "QUORLA__RAFT__SNAPSHOT_EVERY", "1MiB");
     let mut trial = Trial::start(with(settings, "QUORLA_FAILPOINTS", "snapshot.build=error@1")).await;
-    let jobs = fill(&trial).await;
+    // After this, every snapshot cuts the log, so a node with an empty disk needs one.
+    let mut jobs = more_than_a_log_keeps(&trial.client).await;
+    jobs.extend(fill(&trial).await);
     for node in trial.cluster.nodes() {
         eventually_holds("a snapshot failed, and the node went on", async || {
             lines_with(&node.log, "a snapshot failed, the log is kept") > 0
@@ -31,19 +34,13 @@ async fn a_snapshot_that_fails_costs_nothing_and_a_damaged_one_is_never_installe
     trial.stop().await;
 }
 
-/// Jobs that wait until tomorrow: each an entry, and no process.
+/// Jobs that wait until tomorrow, so they start no process.
 async fn fill(trial: &Trial) -> Vec<JobId> {
     let not_before_ms = Some(quorla_client::clock::wall_ms() + IN_A_DAY_MS);
-    let job = |_| {
-        let job = JobRequest::new(["true"]).stdin(vec![b'x'; PAYLOAD_BYTES]);
-        let submit = trial.client.submit(JobRequest { not_before_ms, ..job });
-        async move { submit.await.unwrap().job_id }
-    };
+    let job = JobRequest { not_before_ms, ..JobRequest::new(["true"]).stdin(vec![b'x'; PAYLOAD_BYTES]) };
     let mut jobs = Vec::new();
-    for _ in 0..JOBS / 2 {
-        // Two at once are hardly ever one entry.
-        let (one, other) = futures::join!(job(()), job(()));
-        jobs.extend([one, other]);
+    for _ in 0..JOBS {
+        jobs.push(trial.client.submit(job.clone()).await.unwrap().job_id);
     }
     jobs
 }
@@ -62,7 +59,7 @@ async fn known(trial: &Trial) -> usize {
 }
 
 async fn damaged_ones_are_not_installed(trial: &mut Trial) {
-    // With the default distance between snapshots, none is due that would replace a damaged one before it is sent.
+    // Restart with the default `snapshot_every`, so that no new snapshot replaces a damaged one before it is sent.
     for position in 0..3 {
         trial.node(position).environment(Vec::new());
         trial.cluster.restart(position).await.unwrap();

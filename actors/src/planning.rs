@@ -31,7 +31,7 @@ mod schedules;
 const ASSIGNMENTS_MAX: usize = 256;
 /// After a plan that found nothing, before the next one: planning looks at every node for each demand.
 const FRUITLESS_PAUSE: Millis = Millis(50);
-/// Between two looks at the oldest history, when the last one found nothing to remove. Under load it ends earlier.
+/// Between two looks at the oldest history, when the last one found nothing to remove. A large surplus ends it early.
 const RETENTION_PAUSE: Millis = Millis(5_000);
 
 /// Expiries of jobs that are on their way together: one at a time would be slower than jobs can end.
@@ -196,7 +196,7 @@ impl Planner {
         }
         proposals.extend(self.assignments(ledger, boot));
         proposals.extend(self.assertion(ledger.meta()));
-        self.retain_again_at.retain(|task, _| !self.retention.is_far_behind(*task, ledger.meta()));
+        self.end_retention_pauses(ledger.meta());
         self.sent(proposals)
     }
 
@@ -335,6 +335,11 @@ impl Planner {
             Task::StopTasks | Task::StopSteps | Task::ExpireUploads | Task::StopDrained => Vec::new(),
             Task::ExpireRevocations | Task::ExpireTokens => Vec::new(),
         }
+    }
+
+    /// Lets tasks with a large surplus go on. [`Self::retention_is_due`] can't see that itself, because it has no ledger.
+    fn end_retention_pauses(&mut self, meta: &MetaRecord) {
+        self.retention.far_behind(meta).for_each(|task| _ = self.retain_again_at.remove(&task));
     }
 
     fn expiry_is_due(&self, task: Task, now: Millis) -> bool {

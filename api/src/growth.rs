@@ -144,7 +144,7 @@ impl Growth {
             }
             rest => (1, rest),
         };
-        // Plain bincode could read the newest version, but the program would then have two decoders for every type.
+        // Plain bincode could read the newest version, but a second decoder for every type makes the program larger.
         let needed = Cell::new(version);
         let seed = AsOf { inner: PhantomData::<T>, past: Past { table: self, version, needed: &needed } };
         let (value, used) = bincode::serde::seed_decode_from_slice(seed, rest, config)?;

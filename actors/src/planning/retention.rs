@@ -12,7 +12,7 @@ use quorla_ledger::{
     limits::{
         AUDIT_AGE, AUDIT_BYTES, DEDUP_RECORDS_MAX, DEDUP_WINDOW, DELIVERY_WINDOW, ENDED_ARRAY_BYTES_MAX,
         ENDED_ARRAYS_MAX, ENDED_BYTES_MAX, ENDED_JOBS_AGE_MAX, ENDED_JOBS_MAX, ENDED_TASKS_MAX, EVENTS_AGE_MAX,
-        EVENTS_BYTES_MAX,
+        EVENTS_BYTES_MAX, EXPIRED_RECORDS_MAX,
     },
     memory::MemoryTables,
     record::{JobRecord, MetaRecord, Stored},
@@ -23,10 +23,11 @@ use quorla_ledger::{
 
 use super::Task;
 
-/// Retention does not pause while there are this many records, or bytes, beyond a limit. All that a busy cluster adds during a
-/// whole pause would take so long to remove that other requests would notice it.
-pub(super) const SURPLUS_RECORDS_MAX: u64 = 480;
-pub(super) const SURPLUS_BYTES_MAX: u64 = 256 << 10;
+/// This many records beyond a limit end a pause of retention: a full command of requests, or ten of jobs. Otherwise a busy
+/// cluster builds up a backlog whose removal slows down other requests.
+pub(super) const SURPLUS_RECORDS_MAX: u64 = EXPIRED_RECORDS_MAX as u64;
+/// The same for limits in bytes: several hundred small jobs.
+pub(super) const SURPLUS_BYTES_MAX: Bytes = Bytes(256 << 10);
 
 /// Stored records, oldest first.
 pub trait History: Records {
@@ -77,18 +78,17 @@ impl Default for Retention {
 }
 
 impl Retention {
-    /// Whether the ledger's counts show that this task has much to remove.
-    pub(super) fn is_far_behind(&self, task: Task, meta: &MetaRecord) -> bool {
+    /// The tasks that have a large surplus to remove. Only jobs, requests and events come fast enough for that.
+    pub(super) fn far_behind(&self, meta: &MetaRecord) -> impl Iterator<Item = Task> + use<> {
         let too_many = |count: u64, max| count.saturating_sub(max) >= SURPLUS_RECORDS_MAX;
-        let too_large = |bytes: Bytes, max: Bytes| bytes.0.saturating_sub(max.0) >= SURPLUS_BYTES_MAX;
-        match task {
-            Task::ExpireJobs => {
-                too_many(meta.ended_jobs, self.jobs_max) || too_large(meta.ended_bytes, self.jobs_bytes_max)
-            }
-            Task::ExpireRequests => too_many(meta.requests, DEDUP_RECORDS_MAX),
-            Task::ExpireEvents => too_large(meta.event_bytes, self.events_bytes_max),
-            _ => false,
-        }
+        let too_large = |bytes: Bytes, max: Bytes| bytes.0.saturating_sub(max.0) >= SURPLUS_BYTES_MAX.0;
+        let jobs = too_many(meta.ended_jobs, self.jobs_max) || too_large(meta.ended_bytes, self.jobs_bytes_max);
+        let tasks = [
+            jobs.then_some(Task::ExpireJobs),
+            too_many(meta.requests, DEDUP_RECORDS_MAX).then_some(Task::ExpireRequests),
+            too_large(meta.event_bytes, self.events_bytes_max).then_some(Task::ExpireEvents),
+        ];
+        tasks.into_iter().flatten()
     }
 
     /// Ended jobs to remove, oldest end first.

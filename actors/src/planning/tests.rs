@@ -22,7 +22,7 @@ use quorla_ledger::{
 };
 
 use super::{
-    EXPIRIES, Planner, Proposal, Task, Ticket,
+    Planner, Proposal, Task, Ticket,
     retention::{Retention, SURPLUS_BYTES_MAX, SURPLUS_RECORDS_MAX},
 };
 
@@ -287,17 +287,16 @@ fn a_pause_of_retention_ends_when_many_jobs_are_beyond_the_limit() {
 fn each_surplus_concerns_only_the_task_that_removes_it() {
     let retention = Retention::default();
     let empty = World::new(retention).ledger.meta().clone();
-    let behind = |meta| EXPIRIES.into_iter().filter(|task| retention.is_far_behind(*task, &meta)).collect::<Vec<_>>();
-    for (less, is_behind) in [(1, false), (0, true)] {
-        let beyond = |max: Bytes| Bytes(max.0 + SURPLUS_BYTES_MAX - less);
-        let requests = DEDUP_RECORDS_MAX + SURPLUS_RECORDS_MAX - less;
-        for (meta, task) in [
-            (MetaRecord { ended_bytes: beyond(retention.jobs_bytes_max), ..empty.clone() }, Task::ExpireJobs),
-            (MetaRecord { event_bytes: beyond(retention.events_bytes_max), ..empty.clone() }, Task::ExpireEvents),
-            (MetaRecord { requests, ..empty.clone() }, Task::ExpireRequests),
-        ] {
-            assert_eq!(behind(meta), Vec::from_iter(is_behind.then_some(task)));
-        }
+    for below_threshold in [1, 0] {
+        let check = |meta: MetaRecord, task: Task| {
+            let expected = if below_threshold == 0 { vec![task] } else { Vec::new() };
+            assert_eq!(retention.far_behind(&meta).collect::<Vec<_>>(), expected);
+        };
+        let beyond = |max: Bytes| Bytes(max.0 + SURPLUS_BYTES_MAX.0 - below_threshold);
+        check(MetaRecord { ended_bytes: beyond(retention.jobs_bytes_max), ..empty.clone() }, Task::ExpireJobs);
+        check(MetaRecord { event_bytes: beyond(retention.events_bytes_max), ..empty.clone() }, Task::ExpireEvents);
+        let requests = DEDUP_RECORDS_MAX + SURPLUS_RECORDS_MAX - below_threshold;
+        check(MetaRecord { requests, ..empty.clone() }, Task::ExpireRequests);
     }
 }
 

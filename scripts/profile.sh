@@ -3,7 +3,7 @@
 # `make release` has the compiler inline and place code. It is a hint and no more: what was changed since is compiled as
 # if there was none.
 #
-# A build that counts, three minutes of load, and the counts put together.
+# A build that counts, five minutes of load, and the counts put together.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/setup.sh program
@@ -34,9 +34,10 @@ export LLVM_PROFILE_FILE=$counts/%4m.profraw
 for in_flight in 1 64 256; do "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 10; done
 for in_flight in 1 64 256; do "$quorla" bench noop --nodes 3 --in-flight "$in_flight" --seconds 10; done
 "$quorla" bench keys --calls 30000 --keys 1000
-"$quorla" bench process
+"$quorla" bench process --jobs 100000
 "$quorla" bench wait
-"$quorla" bench growth --jobs 30000
+# It takes the default of a million jobs to reach the limits of retention, so that its code is counted, too.
+"$quorla" bench growth
 "$quorla" bench array --tasks 5000
 
 # Functions of which nothing ran 10,000 times make no difference, and are three quarters of the file.

@@ -6,6 +6,7 @@
 
 mod work;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use quorla_client::{ErrorCode, JobRequest, PauseTerms};
@@ -59,7 +60,7 @@ impl Build {
         eventually_holds("everybody knows what it runs", async || {
             let (_, plan) = self.plan(trial).await;
             let nodes = plan["nodes"].as_array().unwrap();
-            nodes.iter().any(|node| node["node"] == *name && node["waits"] == false)
+            nodes.iter().any(|node| node["node"] == *name && node["waits"] == false) && agree_on_versions(trial).await
         })
         .await;
     }
@@ -83,6 +84,16 @@ impl Build {
             restarted += 1;
         }
     }
+}
+
+/// Whether all nodes name the same version for each node. They learn it by gossip, and any of them may answer the next check.
+async fn agree_on_versions(trial: &Trial) -> bool {
+    let mut opinions = BTreeSet::new();
+    for position in 0..trial.cluster.nodes().len() {
+        let nodes = trial.pinned(position).await.status().await.unwrap().nodes;
+        opinions.insert(nodes.into_iter().map(|node| (node.name, node.version)).collect::<BTreeMap<_, _>>());
+    }
+    opinions.len() == 1
 }
 
 #[tokio::test]

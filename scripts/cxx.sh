@@ -25,7 +25,7 @@ for at in "${!files[@]}"; do [ "${files[at]}" = "$file" ] && break; done
 group=("${files[@]:at:group_files}")
 # These groups take next to no time under load, so they are compiled for size.
 case "${group[*]}" in
-    *db_impl_open.cc* | *io_posix.cc* | *trace_replay.cc* | rocksdb/utilities/*) set -- "${@:1:$#-1}" -Os "$file" ;;
+    *io_posix.cc* | *trace_replay.cc* | rocksdb/utilities/*) set -- "${@:1:$#-1}" -Os "$file" ;;
 esac
 includes=()
 for other in "${group[@]:1}"; do includes+=(-include "$other"); done

@@ -27,14 +27,15 @@ mod content_hash;
 mod database;
 mod first_keys;
 mod install;
-mod last_request;
 mod manifest;
+mod newest_requests;
 mod owned_snapshot;
 mod rebuild;
 mod recent;
 mod shelf;
 mod view;
 mod walk;
+mod written;
 
 pub use content_hash::ContentHash;
 pub(crate) use database::StateDb;
@@ -79,7 +80,7 @@ pub(crate) struct Shared {
 pub(crate) struct Hot {
     pub(crate) ledger: Ledger,
     pub(crate) database: Arc<StateDb>,
-    last_request: last_request::LastRequest,
+    newest_requests: newest_requests::NewestRequests,
     pub(crate) applied: Option<LogId>,
     pub(crate) membership: StoredMembership,
 }

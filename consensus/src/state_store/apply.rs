@@ -3,28 +3,26 @@
 //!
 //! A panic in the ledger ends the process and names the entry, because every replica would meet it (R8).
 
-use std::cell::RefCell;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use openraft::EntryPayload;
 use openraft::storage::ApplyResponder;
-use quorla_ledger::Records;
 use quorla_ledger::batch::{Batch, BatchError};
 use quorla_ledger::ledger::{Changes, Divergence};
 use quorla_ledger::{Applied as LedgerApplied, Entry as LedgerEntry};
-use rocksdb::{DB, WriteBatch};
+use rocksdb::WriteBatch;
 use tokio::time::Instant;
 
 use super::database::Applied;
-use super::last_request::LastRequest;
 use super::recent::changed_bytes;
+use super::written::WrittenRecords;
 use super::{Hot, Shared, StateDb};
 use crate::codec;
 use crate::failpoints;
 use crate::fatal::Fatal;
-use crate::keys::{self, GroupId};
+use crate::keys;
 use crate::metrics;
 use crate::types::{Entry, Payload, Replies, StoredMembership, TypeConfig};
 
@@ -38,34 +36,6 @@ struct Done {
     changes: Changes,
     replies: Replies,
     wants_content_hash: bool,
-}
-
-/// Records as the former entry left them. A failed read is kept, because the ledger can't be told.
-struct WrittenRecords<'a> {
-    rocks: &'a DB,
-    group: GroupId,
-    last_request: &'a LastRequest,
-    failed: RefCell<Option<String>>,
-}
-
-impl Records for WrittenRecords<'_> {
-    fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
-        if !self.last_request.may_have(key) {
-            return None;
-        }
-        self.unless_failed(self.rocks.get(keys::state(self.group, key)))
-    }
-
-    fn read_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
-        let values = self.rocks.multi_get(keys.iter().map(|key| keys::state(self.group, key)));
-        values.into_iter().map(|value| self.unless_failed(value)).collect()
-    }
-}
-
-impl WrittenRecords<'_> {
-    fn unless_failed(&self, read: Result<Option<Vec<u8>>, rocksdb::Error>) -> Option<Vec<u8>> {
-        read.map_err(|error| self.failed.replace(Some(error.to_string()))).ok()?
-    }
 }
 
 impl Shared {
@@ -109,7 +79,7 @@ impl Shared {
         let batch = Batch::parse(&payload.0).map_err(|error| self.refuse_batch(index, error))?;
         let applied = self.run_ledger(&LedgerEntry { index, batch }, hot)?;
         self.heed_signals(index, &applied)?;
-        hot.last_request.note(&applied.changes);
+        hot.newest_requests.note(&applied.changes);
         hot.database.first_keys.note(index, &applied.changes);
         let bytes = changed_bytes(&applied.changes) + applied.changes.len() * RECORD_BYTES_MORE;
         let mut batch = WriteBatch::with_capacity_bytes(bytes);
@@ -126,11 +96,10 @@ impl Shared {
     }
 
     fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot) -> io::Result<LedgerApplied> {
-        let Hot { ledger, database, last_request, .. } = hot;
-        let group = self.options.group;
-        let records = WrittenRecords { rocks: database.rocks(), group, last_request, failed: RefCell::new(None) };
+        let Hot { ledger, database, newest_requests, .. } = hot;
+        let records = WrittenRecords::new(database.rocks(), self.options.group, newest_requests);
         let outcome = catch_unwind(AssertUnwindSafe(|| ledger.apply(entry, &records)));
-        if let Some(reason) = records.failed.take() {
+        if let Some(reason) = records.into_failure() {
             return Err(self.options.fatal.state("read a record of", reason));
         }
         match outcome {

@@ -9,7 +9,7 @@ use std::sync::mpsc::sync_channel;
 use quorla_ledger::{Ledger, Records, Tables};
 use rocksdb::{DB, DBRawIterator, Direction};
 
-use super::last_request::LastRequest;
+use super::newest_requests::NewestRequests;
 use super::walk::{Span, walk};
 use super::{Hot, StateDb, StateError, StateOptions, checksums};
 use crate::keys::{self, GroupId};
@@ -38,9 +38,9 @@ pub(super) fn rebuild(options: &StateOptions, database: Arc<StateDb>) -> Result<
         let checked = checking.join().expect("reading does not panic");
         checked.map_err(StateError::rocks("open", database.path())).and(ledger)
     })?;
-    let last_request = LastRequest::read(database.rocks(), options.group);
-    let last_request = last_request.map_err(StateError::rocks("open", database.path()))?;
-    Ok(Hot { ledger, last_request, applied: applied.log_id, membership: applied.membership, database })
+    let newest_requests = NewestRequests::read(database.rocks(), options.group);
+    let newest_requests = newest_requests.map_err(StateError::rocks("open", database.path()))?;
+    Ok(Hot { ledger, newest_requests, applied: applied.log_id, membership: applied.membership, database })
 }
 
 fn read_ledger(options: &StateOptions, database: &StateDb) -> Result<Ledger, StateError> {

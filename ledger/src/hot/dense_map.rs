@@ -4,6 +4,7 @@
 //! sorted vectors, which rising keys fill completely.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 /// A chunk is split in halves when it has this many entries.
 const CHUNK_ENTRIES_MAX: usize = 64;
@@ -27,19 +28,19 @@ impl<K: Copy + Ord, V> DenseMap<K, V> {
     }
 
     pub(crate) fn get(&self, key: &K) -> Option<&V> {
-        let (_, chunk) = self.chunks.range(..=key).next_back()?;
+        let (_, chunk) = self.chunks.range(self.up_to(key)).next_back()?;
         Some(&chunk[search(chunk, key).ok()?].1)
     }
 
     pub(crate) fn value_mut(&mut self, key: &K) -> Option<&mut V> {
-        let (_, chunk) = self.chunks.range_mut(..=key).next_back()?;
+        let (_, chunk) = self.chunks.range_mut(self.up_to(key)).next_back()?;
         let place = search(chunk, key).ok()?;
         Some(&mut chunk[place].1)
     }
 
     /// Returns the value that the key had before.
     pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
-        let chunk = match self.chunks.range_mut(..=key).next_back() {
+        let chunk = match self.chunks.range_mut(self.up_to(&key)).next_back() {
             Some((_, chunk)) => chunk,
             None => {
                 let first = self.chunks.pop_first().map(|(_, chunk)| chunk);
@@ -65,7 +66,7 @@ impl<K: Copy + Ord, V> DenseMap<K, V> {
     }
 
     pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
-        let (&bound, chunk) = self.chunks.range_mut(..=key).next_back()?;
+        let (&bound, chunk) = self.chunks.range_mut(self.up_to(key)).next_back()?;
         let (_, value) = chunk.remove(search(chunk, key).ok()?);
         self.len -= 1;
         if chunk.is_empty() {
@@ -85,6 +86,12 @@ impl<K: Copy + Ord, V> DenseMap<K, V> {
     pub(crate) fn iter_from(&self, from: K) -> impl Iterator<Item = &(K, V)> {
         let bound = self.chunks.range(..=from).next_back().map_or(from, |(bound, _)| *bound);
         self.chunks.range(bound..).flat_map(|(_, chunk)| chunk).skip_while(move |(key, _)| *key < from)
+    }
+
+    /// The chunks up to the one that would hold this key. Unbounded if that is the last chunk, which saves the search.
+    fn up_to(&self, key: &K) -> (Bound<K>, Bound<K>) {
+        let is_in_last = self.chunks.last_key_value().is_some_and(|(bound, _)| bound <= key);
+        (Bound::Unbounded, if is_in_last { Bound::Unbounded } else { Bound::Included(*key) })
     }
 }
 

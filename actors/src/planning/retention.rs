@@ -80,21 +80,18 @@ impl Default for Retention {
 impl Retention {
     /// The tasks that have a large surplus to remove. Only jobs, requests and events come fast enough for that.
     pub(super) fn far_behind(&self, meta: &MetaRecord) -> impl Iterator<Item = Task> + use<> {
-        let too_many = |count: u64, max| count.saturating_sub(max) >= SURPLUS_RECORDS_MAX;
-        let too_large = |bytes: Bytes, max: Bytes| bytes.0.saturating_sub(max.0) >= SURPLUS_BYTES_MAX.0;
-        let jobs = too_many(meta.ended_jobs, self.jobs_max) || too_large(meta.ended_bytes, self.jobs_bytes_max);
+        let Surplus { jobs, job_bytes, requests, event_bytes } = self.surplus(meta);
         let tasks = [
-            jobs.then_some(Task::ExpireJobs),
-            too_many(meta.requests, DEDUP_RECORDS_MAX).then_some(Task::ExpireRequests),
-            too_large(meta.event_bytes, self.events_bytes_max).then_some(Task::ExpireEvents),
+            (jobs >= SURPLUS_RECORDS_MAX || job_bytes >= SURPLUS_BYTES_MAX).then_some(Task::ExpireJobs),
+            (requests >= SURPLUS_RECORDS_MAX).then_some(Task::ExpireRequests),
+            (event_bytes >= SURPLUS_BYTES_MAX).then_some(Task::ExpireEvents),
         ];
         tasks.into_iter().flatten()
     }
 
     /// Ended jobs to remove, oldest end first.
     pub(super) fn jobs(&self, meta: &MetaRecord, history: &dyn History, now: Millis, max: usize) -> Vec<JobId> {
-        let mut surplus = meta.ended_jobs.saturating_sub(self.jobs_max);
-        let mut surplus_bytes = meta.ended_bytes.0.saturating_sub(self.jobs_bytes_max.0);
+        let Surplus { jobs: mut surplus, job_bytes: Bytes(mut surplus_bytes), .. } = self.surplus(meta);
         let mut jobs = Vec::new();
         for (key, _) in history.oldest(Table::EndedAt, max) {
             let Some((at, job)) = tables::job_of_ended_at(&key) else { break };
@@ -123,7 +120,7 @@ impl Retention {
 
     /// Requests to forget, oldest first.
     pub(super) fn requests(&self, meta: &MetaRecord, history: &dyn History, now: Millis, max: usize) -> Vec<RequestId> {
-        let mut surplus = meta.requests.saturating_sub(DEDUP_RECORDS_MAX);
+        let mut surplus = self.surplus(meta).requests;
         let mut requests = Vec::new();
         for (key, _) in history.oldest(Table::Requests, max) {
             let Some(request) = tables::request_of(&key) else { break };
@@ -138,7 +135,7 @@ impl Retention {
 
     /// Pages of events to remove, oldest first.
     pub(super) fn event_pages(&self, meta: &MetaRecord, history: &dyn History, now: Millis, max: usize) -> Vec<u64> {
-        let mut surplus_bytes = meta.event_bytes.0.saturating_sub(self.events_bytes_max.0);
+        let mut surplus_bytes = self.surplus(meta).event_bytes.0;
         let mut pages = Vec::new();
         for (_, value) in history.oldest(Table::Events, max) {
             let Some(Stored::V1(page)) = codec::decode::<Stored<EventPage>>(&value) else { break };
@@ -166,6 +163,23 @@ impl Retention {
         }
         last
     }
+
+    const fn surplus(&self, meta: &MetaRecord) -> Surplus {
+        Surplus {
+            jobs: meta.ended_jobs.saturating_sub(self.jobs_max),
+            job_bytes: Bytes(meta.ended_bytes.0.saturating_sub(self.jobs_bytes_max.0)),
+            requests: meta.requests.saturating_sub(DEDUP_RECORDS_MAX),
+            event_bytes: Bytes(meta.event_bytes.0.saturating_sub(self.events_bytes_max.0)),
+        }
+    }
+}
+
+/// How much the ledger holds beyond each limit.
+struct Surplus {
+    jobs: u64,
+    job_bytes: Bytes,
+    requests: u64,
+    event_bytes: Bytes,
 }
 
 /// Deliveries to webhooks to forget, oldest first (R32).

@@ -18,13 +18,17 @@ pub(crate) const EXAMPLES: &str = "Examples, for a script that runs as a job:\n 
     A step runs once. The same name and command again, also after the script began again, print the recorded output, and \
     nothing runs a second time. So use each name for one step only. A step may print up to 64 KiB; only the standard output \
     of a step that succeeded is printed here, and `quorla job logs` shows the rest.\n\n\
-    A step is a job of its own. It runs in the directory of the script's job, as the same user, with the same variables, \
+    A step is a job of its own. It has the same --working-directory as the script's job, and the same user, variables, \
     secrets and constraints. A program with a relative path makes it run on the same node. While a step waits for a free slot, \
     or takes longer than some seconds, the script is stopped so that it needs no slot. It begins again from the top when \
     the step has ended: do everything with effects in steps.\n\n\
     Exit codes are those of `quorla job run`. Start the script with: quorla job run -- /srv/release.sh";
 
+const DIRECTORY_HELP: &str = "Working directory, which must exist on the node [default: the --working-directory of the \
+    script's job, or else a new, empty directory; for a program with a relative path, the current directory]";
+
 #[derive(Debug, Args)]
+#[command(mut_arg("working_directory", |flag| flag.help(DIRECTORY_HELP)))]
 pub(crate) struct Step {
     /// Name of the step, which no other step of the script has
     #[arg(value_name = "NAME")]

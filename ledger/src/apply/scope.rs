@@ -153,10 +153,11 @@ impl<R: Records> Transaction<'_, R> {
 
 impl Ledger {
     /// Whether a principal may make a running job wait for its steps. That command does not say who asks, so the node checks it.
+    /// A token with limits may not for a job that does not run here: it could start before the command is applied.
     #[must_use]
     pub fn may_suspend(&self, principal: Principal, job: JobId) -> bool {
         let is_limited = self.hot.limits_of(principal).is_some();
-        !is_limited || self.running(job).is_none_or(|record| record.principal == principal)
+        !is_limited || self.running(job).is_some_and(|record| record.principal == principal)
     }
 }
 

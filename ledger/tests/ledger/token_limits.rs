@@ -142,6 +142,14 @@ fn a_token_with_only_a_quota_adds_no_step_to_the_job_of_another() {
 }
 
 #[test]
+fn a_token_with_limits_may_not_suspend_a_job_that_could_start_meanwhile() {
+    let mut world = World::limited(jobs_max(1));
+    let queued = world.submit_as_bob(&plain());
+    assert!(world.ledger.running(queued).is_none());
+    assert!(!world.ledger.may_suspend(ALICE, queued));
+}
+
+#[test]
 fn a_run_is_refused_if_one_of_its_steps_could_never_start() {
     let mut world = World::limited(jobs_max(10));
     let mut plan = crate::runs::in_order(&["wide"]);

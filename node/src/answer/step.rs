@@ -191,10 +191,7 @@ impl Dispatch {
 
     async fn await_steps(&self, attempt: &str, principal: Principal, awaited: AwaitSteps) -> Told<StepsAwaited> {
         let AwaitSteps { requester, fence, steps } = awaited;
-        if !self.consensus.inspect(|ledger| ledger.may_suspend(principal, requester)) {
-            let message = format!("{attempt}: a token with limits can only suspend jobs that it has submitted");
-            return Err(ErrorBody::new(ErrorCode::Denied, message));
-        }
+        self.check_may_suspend(attempt, principal, requester).await?;
         let requester = Requester { job: requester, fence: Fence(fence) };
         let (led, command) = (self.term_led(), Command::AwaitSteps(command::AwaitSteps { requester, steps }));
         let waits = match self.propose(attempt, &command).await? {
@@ -204,6 +201,22 @@ impl Dispatch {
             _ => return Err(refuse::unexpected(attempt)),
         };
         Ok((self.applied_since(led).await, StepsAwaited { waits }))
+    }
+
+    async fn check_may_suspend(&self, attempt: &str, principal: Principal, job: JobId) -> Result<(), ErrorBody> {
+        if self.consensus.inspect(|ledger| ledger.may_suspend(principal, job)) {
+            return Ok(());
+        }
+        // This replica may not know yet that the job runs.
+        self.reach(attempt, ReadLevel::Linearizable).await?;
+        self.consensus.inspect(|ledger| match ledger.running(job) {
+            None => Err(refuse::refused(attempt, &Refusal::AttemptIsStale)),
+            Some(_) if ledger.may_suspend(principal, job) => Ok(()),
+            Some(_) => {
+                let message = format!("{attempt}: a token with limits can only suspend jobs that it has submitted");
+                Err(ErrorBody::new(ErrorCode::Denied, message))
+            }
+        })
     }
 
     async fn list_steps(&self, attempt: &'static str, query: StepsQuery) -> Told<StepPage> {

@@ -62,7 +62,11 @@ impl Dispatch {
                 Some(said) => said.rss_bytes,
                 None => is_self.then(crate::metrics::resident_bytes).flatten(),
             },
-            version: gossiped.map(|member| member.version),
+            // After a restart, gossip may still carry the former version.
+            version: match said {
+                Some(said) => Some(said.version.clone()),
+                None => gossiped.map(|member| member.version),
+            },
             disk: match record.disk {
                 DiskLevel::Fine => NodeDisk::Fine,
                 DiskLevel::Low => NodeDisk::Low,

@@ -36,6 +36,7 @@ mod node_life;
 mod once;
 mod operators;
 mod output;
+mod priority;
 mod queues;
 mod quorum;
 mod recover;

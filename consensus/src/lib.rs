@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod aside;
+mod background;
 mod clock;
 pub mod codec;
 mod consensus;

@@ -36,7 +36,6 @@ mod node_life;
 mod once;
 mod operators;
 mod output;
-mod priority;
 mod queues;
 mod quorum;
 mod recover;

@@ -6,7 +6,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod aside;
-mod background;
 mod clock;
 pub mod codec;
 mod consensus;

@@ -14,7 +14,6 @@ use rustix::process::{Resource, getrlimit};
 use super::last_write::LastWrite;
 use super::mark::{self, GroupMark, MarkFile};
 use super::writer::{Job, Writer};
-use crate::background;
 use crate::damage::is_damage;
 use crate::fatal::FatalSignal;
 use crate::keys::{self, GroupId, Meta};
@@ -212,9 +211,9 @@ fn options(buffers: &WriteBufferManager) -> Options {
     options
 }
 
-/// What both databases have in common: little memory, little noise, and the background threads.
+/// What both databases have in common: little memory, little noise.
 pub(crate) fn quiet(options: &mut Options) {
-    background::use_threads(options);
+    options.set_max_background_jobs(2);
     options.set_max_open_files(open_files_max(getrlimit(Resource::Nofile).current));
     // With several shards, each has only its share of that limit, and closes files long before the limit is reached.
     options.set_table_cache_num_shard_bits(0);

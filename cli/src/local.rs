@@ -11,12 +11,14 @@ mod leader;
 mod parent;
 mod process;
 mod ready;
+mod settings;
 pub(crate) mod usage;
 
-pub use cluster::{Cluster, NodeEnd, Settings};
+pub use cluster::{Cluster, NodeEnd};
 pub(crate) use control::runs;
 pub use control::{Control, ControlledNode};
 pub use identities::credentials;
 pub use parent::die_with_parent;
 pub use process::{CUT_OFF, NodeProcess};
 pub use ready::Ready;
+pub use settings::Settings;

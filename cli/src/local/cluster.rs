@@ -6,73 +6,19 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use quorla_client::clock::Stopwatch;
-use quorla_client::limits::VOTERS_MAX;
-use quorla_client::{Client, ClusterStatus, NodeRole, Options, Profile};
+use quorla_client::{Client, Options, Profile};
 use tempfile::TempDir;
 
 use super::identities::{Identities, client_files, credentials};
 use super::layout::{ANY_PORT, NodeLayout};
 use super::process::NodeProcess;
+use super::settings::Settings;
 use crate::fault::Fault;
 
 const FORMED_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// Interval of the messages about nodes that have not stopped yet.
 const TOLD_EVERY: Duration = Duration::from_secs(2);
-
-/// The settings of a local cluster.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// Number of nodes, 1 to 7.
-    pub nodes: usize,
-    /// Directory of the cluster. `None` is a temporary one, which is removed at the end.
-    pub directory: Option<PathBuf>,
-    /// Path of the program `quorla`. `None` is this program.
-    pub binary: Option<PathBuf>,
-    /// Slots of each node. `None` is the default of the node.
-    pub slots: Option<u32>,
-    /// Log filter of the nodes.
-    pub log_filter: String,
-    /// More configuration of the nodes, as TOML. Only sections that are not set elsewhere.
-    pub configuration: String,
-    /// Environment variables of the nodes, for tests.
-    pub environment: Vec<(String, String)>,
-    /// Number of voters, which is odd. `None` is as many as possible.
-    pub voters: Option<usize>,
-    /// Configuration keys to set for each node. They override everything else.
-    pub overrides: Vec<(String, String)>,
-    /// Validity of certificates, including the first ones. `None` is the default.
-    pub certificate_life: Option<Duration>,
-    /// Names of additional clients. Each gets its files in a directory of that name.
-    pub more_clients: Vec<String>,
-}
-
-impl Default for Settings {
-    fn default() -> Self {
-        let log_filter = "info".to_owned();
-        Self {
-            nodes: 1,
-            directory: None,
-            binary: None,
-            slots: None,
-            log_filter,
-            configuration: String::new(),
-            environment: Vec::new(),
-            voters: None,
-            overrides: Vec::new(),
-            certificate_life: None,
-            more_clients: Vec::new(),
-        }
-    }
-}
-
-impl Settings {
-    /// Number of voters.
-    fn voters(&self) -> usize {
-        let most = self.voters.unwrap_or(self.nodes).min(usize::from(VOTERS_MAX));
-        most - usize::from(most.is_multiple_of(2))
-    }
-}
 
 /// A running cluster. Dropping it kills all running nodes and removes a temporary directory.
 #[derive(Debug)]
@@ -111,7 +57,7 @@ impl Root {
 }
 
 impl Cluster {
-    /// Starts a cluster, and waits until all its nodes are ready and all voters vote.
+    /// Starts a cluster, and waits until all its nodes are ready and it has formed.
     ///
     /// # Errors
     /// If a node does not start, with the end of its log.
@@ -190,7 +136,7 @@ impl Cluster {
         std::fs::write(&process.config, text).map_err(|error| Fault::other(attempted(), error))
     }
 
-    /// Waits until one node leads and all other voters follow it.
+    /// Waits until one node leads, all other voters follow it, and no node counts as gone.
     ///
     /// # Errors
     /// If that takes longer than a minute.
@@ -199,13 +145,12 @@ impl Cluster {
         let since = Stopwatch::start();
         loop {
             let status = client.status().await?;
-            if is_formed(&status, &self.settings) {
+            let roles: Vec<_> = status.nodes.iter().map(|node| node.role).collect();
+            if status.leader.is_some() && self.settings.is_formed(&roles) {
                 return Ok(());
             }
             if since.elapsed() > FORMED_TIMEOUT {
-                let words =
-                    format!("the nodes are {:?}", status.nodes.iter().map(|node| node.role).collect::<Vec<_>>());
-                return Err(Fault::other("form a cluster in time", words));
+                return Err(Fault::other("form a cluster in time", format!("the nodes are {roles:?}")));
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
@@ -382,13 +327,6 @@ impl Cluster {
         };
         stopped.into_iter().chain([removed]).collect()
     }
-}
-
-fn is_formed(status: &ClusterStatus, settings: &Settings) -> bool {
-    let votes = |role| matches!(role, NodeRole::Leader | NodeRole::Follower);
-    let voters = status.nodes.iter().filter(|node| votes(node.role)).count();
-    let is_whole = status.nodes.len() == settings.nodes && voters == settings.voters();
-    status.leader.is_some() && is_whole
 }
 
 /// The given directory. Creates it if necessary.

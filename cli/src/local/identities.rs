@@ -10,7 +10,7 @@ use quorla_client::clock::wall_ms;
 use quorla_client::{Credentials, Pem};
 use quorla_node::identity::{CERTIFICATE_LIFE, KeyFiles, write_dev_cluster_for};
 
-use super::cluster::Settings;
+use super::settings::Settings;
 use crate::fault::Fault;
 
 const CLIENT: &str = "dev-client";

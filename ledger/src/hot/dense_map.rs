@@ -84,7 +84,7 @@ impl<K: Copy + Ord, V> DenseMap<K, V> {
 
     /// The entries from this key on, in order.
     pub(crate) fn iter_from(&self, from: K) -> impl Iterator<Item = &(K, V)> {
-        let bound = self.chunks.range(..=from).next_back().map_or(from, |(bound, _)| *bound);
+        let bound = self.chunks.range(self.up_to(&from)).next_back().map_or(from, |(bound, _)| *bound);
         self.chunks.range(bound..).flat_map(|(_, chunk)| chunk).skip_while(move |(key, _)| *key < from)
     }
 

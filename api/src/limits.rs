@@ -207,6 +207,8 @@ pub const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
 /// Bytes of a reason given with a cancellation.
 pub const REASON_BYTES_MAX: usize = 256;
 
+/// Jobs that have not ended; a submit beyond it is refused.
+pub const LIVE_JOBS_MAX: usize = 1_000_000;
 /// Tasks of one array; their indices are below this.
 pub const ARRAY_TASKS_MAX: u32 = 1_000_000;
 /// Bytes of one item of an array.

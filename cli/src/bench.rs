@@ -46,7 +46,8 @@ pub(crate) enum BenchCommand {
         quorla bench submit --rate 2000\n\n\
         The jobs are delayed until tomorrow, so that only submitting is measured. Each is acknowledged once a majority \
         of the voters has synced it to disk. The floor is appends of 4 KiB with fdatasync on the same disk. On a disk \
-        that does 5,922 of these per second, the goals are 28,851/s with 256 in flight, and a p50 of 0.86 ms with 1.")]
+        that does 5,922 of these per second, the goals are 28,851/s with 256 in flight, and a p50 of 0.86 ms with 1. \
+        The load ends early when a million jobs wait, which is the most that a cluster accepts.")]
     Submit(Paced),
     /// Measure calls of a function that does nothing
     #[command(
@@ -101,7 +102,7 @@ pub(crate) enum BenchCommand {
     #[command(after_help = "Example:\n  quorla bench growth --jobs 1000000 -o json\n\n\
         Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with all of them; then again \
         after as many jobs have ended, too. The last rates should be at least 0.8 of the first. At the end a follower is \
-        killed and restarted. A million jobs take about ten minutes.")]
+        killed and restarted. A million jobs take two to ten minutes.")]
     Growth(growth::Growth),
     /// Measure the time to the first job of a new cluster, and what idle nodes use
     #[command(

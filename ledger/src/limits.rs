@@ -5,7 +5,7 @@
 use quorla_api::limits as api;
 pub use quorla_api::limits::{
     CPU_LIMIT_MILLI_MIN, DEFINITION_NOTES_KEPT, DEFINITION_VERSIONS_KEPT, DEFINITIONS_MAX, EVENT_BYTES_MAX,
-    EVENT_READERS_MAX, FUNCTION_LABEL_PREFIX, GRAPH_EDGES_MAX, GRAPH_JOBS_MAX, MEMORY_LIMIT_BYTES_MIN,
+    EVENT_READERS_MAX, FUNCTION_LABEL_PREFIX, GRAPH_EDGES_MAX, GRAPH_JOBS_MAX, LIVE_JOBS_MAX, MEMORY_LIMIT_BYTES_MIN,
     OPEN_FILES_LIMIT_MIN, RESERVED_LABEL_PREFIX, SECRETS_MAX,
 };
 use serde::{Deserialize, Serialize};
@@ -125,8 +125,6 @@ impl Limit {
     }
 }
 
-/// Jobs that have not ended; a submit beyond it is refused.
-pub const LIVE_JOBS_MAX: usize = 1_000_000;
 /// Bytes of the specifications and tails of jobs that have not ended; a submit beyond it is refused.
 pub const LIVE_BYTES_MAX: u64 = 8 * 1_024 * 1_024 * 1_024;
 /// Arrays that have not ended; a further one is refused.

@@ -26,7 +26,7 @@ const TAKEOVER_MS_GOAL: f64 = 14_000.0;
 pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output: &Output) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let (of_load, job) = (client.clone(), tomorrow(&client));
-    let load = Load::start(Shape::Open(rate), move || submit(of_load.clone(), job.clone()));
+    let load = Load::start(Shape::Open(rate), u64::MAX, move || submit(of_load.clone(), job.clone()));
     let (mut pauses, mut pauses_ms) = (Latencies::new(), Vec::new());
     for _ in 0..kills {
         let probe = Probe::start(client.clone());

@@ -3,6 +3,7 @@
 //! are not answered, and measures each from the time it was due. A stall then shows in all calls that it delayed (this
 //! avoids coordinated omission).
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
@@ -45,7 +46,7 @@ pub(super) enum Shape {
 /// The result of a call: the duration of the part that is measured separately, if there is one.
 pub(super) type Came = Result<Option<Duration>, Fault>;
 
-/// Load that runs until it is stopped. Dropping it ends it at once.
+/// Load that runs until it is stopped or has no calls left. Dropping it ends it at once.
 pub(super) struct Load {
     since: Stopwatch,
     shared: Arc<Shared>,
@@ -56,6 +57,7 @@ pub(super) struct Load {
 struct Shared {
     /// When the load was asked to stop.
     over: OnceLock<Instant>,
+    calls_left: AtomicU64,
     seen: Mutex<Seen>,
 }
 
@@ -75,22 +77,29 @@ impl Pacing {
         F: Fn() -> C + Clone + Send + Sync + 'static,
         C: Future<Output = Came> + Send + 'static,
     {
-        let warming = Load::start(self.shape(), call.clone());
-        tokio::time::sleep(WARM_UP).await;
-        warming.stop().await?;
-        let load = Load::start(self.shape(), call);
-        tokio::time::sleep(Duration::from_secs(u64::from(self.seconds))).await;
-        load.stop().await
+        self.run_at_most(u64::MAX, call).await
     }
-}
 
-impl Load {
-    pub(super) fn start<F, C>(shape: Shape, call: F) -> Self
+    /// Like `run`, but ends after `calls_max` calls, including those of the warm-up.
+    pub(super) async fn run_at_most<F, C>(&self, calls_max: u64, call: F) -> Result<Seen, Fault>
     where
         F: Fn() -> C + Clone + Send + Sync + 'static,
         C: Future<Output = Came> + Send + 'static,
     {
-        let shared = Arc::new(Shared { over: OnceLock::new(), seen: Mutex::new(Seen::of(shape)) });
+        let warm_up = Load::start(self.shape(), calls_max, call.clone()).stop_after(WARM_UP).await?;
+        let duration = Duration::from_secs(u64::from(self.seconds));
+        Load::start(self.shape(), warm_up.calls_left, call).stop_after(duration).await
+    }
+}
+
+impl Load {
+    pub(super) fn start<F, C>(shape: Shape, calls_max: u64, call: F) -> Self
+    where
+        F: Fn() -> C + Clone + Send + Sync + 'static,
+        C: Future<Output = Came> + Send + 'static,
+    {
+        let shared =
+            Arc::new(Shared { over: OnceLock::new(), calls_left: calls_max.into(), seen: Mutex::new(Seen::of(shape)) });
         let (since, mut running) = (Stopwatch::start(), JoinSet::new());
         match shape {
             Shape::Closed(callers) => running.spawn(answer_by_answer(callers, call, Arc::clone(&shared))),
@@ -103,16 +112,33 @@ impl Load {
     pub(super) async fn stop(mut self) -> Result<Seen, Fault> {
         // Only this line sets it.
         self.shared.over.set(Instant::now()).ok();
+        self.ended().await?;
+        let mut seen = std::mem::replace(&mut *self.shared.seen(), Seen::of(Shape::Closed(0)));
+        seen.elapsed = self.since.elapsed();
+        seen.calls_left = self.shared.calls_left.load(Ordering::Relaxed);
+        Ok(seen)
+    }
+
+    /// Stops after this time, or as soon as no calls are left.
+    async fn stop_after(mut self, duration: Duration) -> Result<Seen, Fault> {
+        tokio::time::timeout(duration, self.ended()).await.unwrap_or(Ok(()))?;
+        self.stop().await
+    }
+
+    async fn ended(&mut self) -> Result<(), Fault> {
         while let Some(ended) = self.running.join_next().await {
             ended.flatten().map_err(|error| Fault::other("load the cluster", error))?;
         }
-        let mut seen = std::mem::replace(&mut *self.shared.seen(), Seen::of(Shape::Closed(0)));
-        seen.elapsed = self.since.elapsed();
-        Ok(seen)
+        Ok(())
     }
 }
 
 impl Shared {
+    /// Takes one of the calls that are left. `false` if there is none.
+    fn take_call(&self) -> bool {
+        self.calls_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+    }
+
     fn seen(&self) -> MutexGuard<'_, Seen> {
         self.seen.lock().expect("nothing panics while it holds this")
     }
@@ -127,7 +153,7 @@ where
     for _ in 0..callers {
         let (call, shared) = (call.clone(), Arc::clone(&shared));
         calling.spawn(async move {
-            while shared.over.get().is_none() {
+            while shared.over.get().is_none() && shared.take_call() {
                 let since = Stopwatch::start();
                 let came = call().await;
                 shared.seen().count(since.elapsed(), came);
@@ -151,6 +177,9 @@ where
         tokio::time::sleep_until(due).await;
         if let Some(over) = shared.over.get() {
             break *over;
+        }
+        if !shared.take_call() {
+            break due;
         }
         let (begun, counted_by) = (call(), Arc::clone(&shared));
         calling.spawn(async move {
@@ -182,8 +211,6 @@ fn waits(due: Instant, between: Duration, over: Instant) -> impl Iterator<Item =
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicU64, Ordering};
-
     use super::*;
 
     #[test]
@@ -207,13 +234,28 @@ mod tests {
                     Came::Ok(None)
                 }
             };
-            let load = Load::start(shape, call);
+            let load = Load::start(shape, u64::MAX, call);
             while begun.load(Ordering::Relaxed) < 5 {
                 tokio::task::yield_now().await;
             }
             let seen = load.stop().await.unwrap();
             let json = seen.measured("calls", "calls").figures.document("calls").json;
             assert_eq!(json["count"], begun.load(Ordering::Relaxed), "{shape:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn the_warm_up_counts_toward_the_limit_of_calls() {
+        // At 10 a second, the warm-up leaves some calls to the load.
+        for (in_flight, rate) in [(Some(3), None), (None, Some(10))] {
+            let begun = Arc::new(AtomicU64::new(0));
+            let counted = Arc::clone(&begun);
+            let call = move || {
+                assert!(counted.fetch_add(1, Ordering::Relaxed) < 15);
+                async { Came::Ok(None) }
+            };
+            let seen = Pacing { in_flight, rate, seconds: 3_600 }.run_at_most(15, call).await.unwrap();
+            assert_eq!((begun.load(Ordering::Relaxed), seen.calls_left), (15, 0), "{in_flight:?} {rate:?}");
         }
     }
 }

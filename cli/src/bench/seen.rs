@@ -16,6 +16,8 @@ pub(super) struct Seen {
     /// Durations of the parts that are measured separately.
     pub(super) part: Latencies,
     pub(super) elapsed: Duration,
+    /// How many more calls the limit of the load would have allowed.
+    pub(super) calls_left: u64,
     failed: u64,
     not_begun: u64,
     first_fault: Option<Fault>,
@@ -25,7 +27,7 @@ impl Seen {
     /// No calls yet.
     pub(super) fn of(shape: Shape) -> Self {
         let (whole, part) = (Latencies::new(), Latencies::new());
-        Self { shape, whole, part, elapsed: Duration::ZERO, failed: 0, not_begun: 0, first_fault: None }
+        Self { shape, whole, part, elapsed: Duration::ZERO, calls_left: 0, failed: 0, not_begun: 0, first_fault: None }
     }
 
     pub(super) fn count(&mut self, took: Duration, came: Came) {

@@ -10,6 +10,7 @@ mod apply;
 mod array;
 mod backup;
 mod bad_input;
+mod bench;
 mod birth;
 mod command_line;
 mod copies;

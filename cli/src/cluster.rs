@@ -152,8 +152,9 @@ fn role(node: &NodeView) -> String {
 
 /// When gossip noticed that the node does not answer, some seconds after its last message. `None` if it answers.
 pub(crate) fn unreachable(node: &NodeView) -> Option<String> {
-    let noticed = node.unreachable_ms.map(|ms| format!(", noticed {} ago", span(ms))).unwrap_or_default();
-    (!node.reachable).then(|| format!("unreachable (gossip){noticed}"))
+    // After its start, the answering node needs two rounds of gossip to see the others.
+    let since = node.unreachable_ms.map_or_else(|| "not seen yet".to_owned(), |ms| format!("noticed {} ago", span(ms)));
+    (!node.reachable).then(|| format!("unreachable (gossip), {since}"))
 }
 
 /// Describes a disk with little free space. `None` if there is enough.

@@ -241,6 +241,16 @@ mod tests {
     }
 
     #[test]
+    fn a_node_that_was_never_seen_differs_from_one_that_was_lost() {
+        let found = |unreachable_ms| {
+            let missed = NodeView { reachable: false, unreachable_ms, ..node("n2", NodeRole::Follower) };
+            reach(&missed).unwrap().found
+        };
+        assert_eq!(found(None), "n2 is unreachable (gossip), not seen yet");
+        assert_eq!(found(Some(5_000)), "n2 is unreachable (gossip), noticed 5.0s ago");
+    }
+
+    #[test]
     fn a_voter_that_is_down_is_to_start_again_before_others_fail() {
         let nodes: Vec<NodeView> = (1..=5).map(|number| node(&format!("n{number}"), NodeRole::Follower)).collect();
         for (count, down, found, remedy) in [

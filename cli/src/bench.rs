@@ -39,7 +39,9 @@ use measured::Measured;
 /// Help that applies to all workloads.
 pub(crate) const SHAPE: &str = "Every workload reports its rate per second; \"floor\", the rate of the same basic \
     operation on this machine without a cluster, measured before and after; and \"ratio\", the rate divided by the \
-    floor. To compare machines, compare the ratios. The JSON output is one object per line.";
+    floor. To compare machines, compare the ratios. A missed goal does not fail the command, because machines \
+    differ. If a check fails, for example because a job has no result, the exit code is 1 and \"holds\" is false in the \
+    JSON output. That output is one object per line.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BenchCommand {
@@ -48,8 +50,8 @@ pub(crate) enum BenchCommand {
         quorla bench submit --rate 2000\n\n\
         The jobs are delayed until tomorrow, so that only submitting is measured. Each is acknowledged once a majority \
         of the voters has synced it to disk. The floor is appends of 4 KiB with fdatasync on the same disk. On a disk \
-        that does 5,922 of these per second, the goals are 28,851/s with 256 in flight, and a p50 of 0.86 ms with 1. \
-        The load ends early when a million jobs wait, which is the most that a cluster accepts.")]
+        that does 5,922 of these per second, the goals are 28,851/s with 256 in flight, 14,984/s with 64, and a p50 of \
+        0.86 ms with 1. The load ends early when a million jobs wait, which is the most that a cluster accepts.")]
     Submit(Paced),
     /// Measure calls of a function that does nothing
     #[command(
@@ -80,10 +82,10 @@ pub(crate) enum BenchCommand {
     #[command(
         after_help = "Examples:\n  quorla bench process --jobs 10000 -o json\n  quorla bench process --in-flight 16\n  \
         quorla bench process --rate 200 --seconds 30\n\n\
-        The jobs are /bin/true, submitted in batches; with --in-flight or --rate they are submitted one by one, and \
-        each is timed to its end. The floor is how many such processes this machine starts per second in two threads. \
-        Meanwhile a client keeps requesting lists of 100 jobs and measures how long they take. A job without exactly \
-        one result is a failure."
+        The jobs are /bin/true. By default, --jobs of them are submitted in batches. With --in-flight or --rate, jobs are \
+        submitted one by one for --seconds, and each is timed to its end. The floor is how many such processes this \
+        machine starts per second in two threads. Meanwhile a client keeps requesting lists of 100 jobs and measures how \
+        long they take. A job without exactly one result is a failure."
     )]
     Process(Process),
     /// Measure tasks per second of one large array, optionally while leaders are killed
@@ -95,16 +97,18 @@ pub(crate) enum BenchCommand {
     #[command(
         after_help = "Examples:\n  quorla bench failover --kills 10 -o json\n  quorla bench failover --rate 1000\n\n\
         The leader is killed and restarted under a steady load of submits. The report has the longest time without an \
-        accepted submit for each kill, and the latency of submits, counted from when each was due. The goal is 1 s. At \
-        the end, a leader that runs a job is killed. The report has the time until the next attempt of that job \
-        prints, which includes waiting for the old lease to expire."
+        accepted submit for each kill; the goals are a median of 1 s and a maximum of 3 s. It also has the latency of \
+        submits, counted from when each was due. At the end, one more leader is killed while it runs a job. The report \
+        has the time until the next attempt of that job prints, which includes waiting for the old lease to expire."
     )]
     Failover(Failover),
     /// Measure how submits, lists, memory and a restart change with the number of jobs
     #[command(after_help = "Example:\n  quorla bench growth --jobs 1000000 -o json\n\n\
         Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with all of them; then again \
-        after as many jobs have ended, too. The last rates should be at least 0.8 of the first. At the end a follower is \
-        killed and restarted. A million jobs take two to ten minutes.")]
+        after as many calls of a function have ended, too. The report begins with the rate of these calls. The last rates \
+        of submits and lists should be at least 0.8 of the first. At the end a follower is killed and restarted.\n\n\
+        The goals in the report are for a million jobs, which take two to ten minutes. With few jobs, the database's \
+        buffers make the memory for each job look much larger.")]
     Growth(growth::Growth),
     /// Measure the time to the first job of a new cluster, and what idle nodes use
     #[command(

@@ -56,8 +56,8 @@ impl Seen {
         match self.shape {
             Shape::Closed(callers) => figures.tell("in_flight", "in flight", Amount::Count(callers.into())),
             Shape::Open(per_s) => {
-                figures.tell("rate", "due in a second", Amount::Count(per_s.into()));
-                figures.tell("not_begun", "due, and not begun in the time", Amount::Count(self.not_begun));
+                figures.tell("rate", "requested per second", Amount::Count(per_s.into()));
+                figures.tell("not_begun", "due, but not sent by the end", Amount::Count(self.not_begun));
             }
         }
         figures.must("errors", "failed", Amount::Count(self.failed), Bound::NONE);

@@ -1,7 +1,7 @@
 //! `quorla bench` cleans up after itself.
 
-use quorla_tests::command::Shell;
-use rustix::process::{Pid, Signal, kill_process};
+use quorla_tests::command::{Shell, send_signal};
+use rustix::process::Signal;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 #[tokio::test]
@@ -13,8 +13,7 @@ async fn control_c_while_the_disk_is_measured_leaves_no_file_behind() {
     let said = lines.next_line().await.unwrap().unwrap();
     assert!(said.contains("fdatasync"), "{said}");
 
-    let pid = Pid::from_raw(i32::try_from(bench.id().unwrap()).unwrap()).unwrap();
-    kill_process(pid, Signal::INT).unwrap();
+    send_signal(bench.id().unwrap(), Signal::INT);
 
     assert_eq!(bench.wait().await.unwrap().code(), Some(130));
     let left: Vec<_> = std::fs::read_dir(temporary.path()).unwrap().collect();

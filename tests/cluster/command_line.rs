@@ -6,10 +6,10 @@ use std::process::{Output, Stdio};
 use quorla_client::worker::{Failure, Job, Worker};
 use quorla_client::{JobId, JobRequest, JobState};
 use quorla_tests::children;
-use quorla_tests::command::Shell;
+use quorla_tests::command::{Shell, send_signal};
 use quorla_tests::eventually::eventually;
 use quorla_tests::trial::{Trial, settings};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
@@ -97,8 +97,7 @@ async fn job_run_says_why_its_job_waits() {
     let mut lines = BufReader::new(waiting.stderr.take().unwrap()).lines();
     let said = lines.next_line().await.unwrap().unwrap();
     assert!(said.contains("no node can take it now: label gpu does not fit (1)"), "{said}");
-    let pid = Pid::from_raw(i32::try_from(waiting.id().unwrap()).unwrap()).unwrap();
-    kill_process(pid, Signal::INT).unwrap();
+    send_signal(waiting.id().unwrap(), Signal::INT);
     assert_eq!(waiting.wait().await.unwrap().code(), Some(130));
     trial.stop().await;
 }
@@ -113,8 +112,7 @@ async fn control_c_cancels_the_job_and_its_child_is_gone() {
     let of_the_job = || children::having(std::slice::from_ref(&mark));
     eventually("the job's child runs", async || of_the_job().first().copied()).await;
 
-    let process = waiting.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?)).unwrap();
-    kill_process(process, Signal::INT).unwrap();
+    send_signal(waiting.id().unwrap(), Signal::INT);
     let output = waiting.wait_with_output().await.unwrap();
     assert_eq!(output.status.code(), Some(130), "{output:?}");
     assert_eq!(of_the_job(), Vec::<u32>::new(), "a job that has ended has no child");

@@ -4,10 +4,11 @@
 use std::path::Path;
 use std::process::Stdio;
 
+use quorla_tests::command::send_signal;
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::left_out::{Needs, leave_out};
 use quorla_tests::trial::program;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader, Lines};
 use tokio::process::Command;
@@ -39,16 +40,16 @@ async fn dev_tells_how_to_reach_it_which_node_ended_how_and_what_it_started_agai
         let output = one.wait_with_output().await.unwrap();
         assert_eq!(output.stdout, b"hi\n", "it waits for a cluster that is just starting: {output:?}");
     }
-    send(first, Signal::KILL);
+    send_signal(first, Signal::KILL);
     let end = until(&mut told, " ended: ").await;
     assert!(end.contains(&format!("process {first} ended: signal: 9")), "{end}");
-    send(dev_pid, Signal::USR1);
+    send_signal(dev_pid, Signal::USR1);
     let second = node_process(&until(&mut told, " again, quic ").await);
     assert_ne!(second, first);
     // As when its terminal closes.
-    send(dev_pid, Signal::HUP);
+    send_signal(dev_pid, Signal::HUP);
     until(&mut told, "stopping ").await;
-    send(dev_pid, Signal::INT);
+    send_signal(dev_pid, Signal::INT);
     assert_eq!(dev.wait().await.unwrap().code(), Some(0));
     let left = std::fs::read_dir(state.path()).unwrap().map(|entry| entry.unwrap().file_name());
     assert_eq!(left.collect::<Vec<_>>(), ["quorla"], "whoever is impatient leaves no cluster behind");
@@ -88,8 +89,4 @@ async fn until(told: &mut Lines<BufReader<impl AsyncRead + Unpin>>, words: &str)
 fn node_process(line: &str) -> u32 {
     let digits = line.split("process ").nth(1).and_then(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
     digits.unwrap().parse().unwrap()
-}
-
-fn send(pid: u32, signal: Signal) {
-    kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap(), signal).unwrap();
 }

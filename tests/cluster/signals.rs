@@ -5,11 +5,11 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use quorla_client::{Client, JobRequest, Options, Profile};
-use quorla_tests::command::Shell;
+use quorla_tests::command::{Shell, send_signal};
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::gate::Gate;
 use quorla_tests::machines::Machines;
-use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process};
+use rustix::process::{Resource, Rlimit, Signal, kill_process};
 use tokio::io::AsyncWriteExt as _;
 
 /// A log file as long as this is as long as the node's limit lets any file be; none of its others is.
@@ -50,7 +50,7 @@ async fn a_node_that_has_not_read_its_token_yet_outlives_a_hangup() {
     let mut token = node.stdin.take().unwrap();
     token.write_all(b"the beginning").await.unwrap();
     eventually_holds("it reads", async || rustix::io::ioctl_fionread(&token).unwrap() == 0).await;
-    kill_process(Pid::from_raw(node.id().unwrap().try_into().unwrap()).unwrap(), Signal::HUP).unwrap();
+    send_signal(node.id().unwrap(), Signal::HUP);
     drop(token);
     let output = node.wait_with_output().await.unwrap();
     assert_eq!(output.status.code(), Some(2), "it says that this is no token: {output:?}");

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use quorla_client::{JobId, Profile};
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
 
 use crate::binary;
@@ -114,6 +115,15 @@ impl Shell {
         command.env("QUORLA_PROFILE", PROFILE);
         command
     }
+}
+
+/// Sends a signal to a process.
+///
+/// # Panics
+/// If there is no such process.
+pub fn send_signal(process: u32, signal: Signal) {
+    let pid = i32::try_from(process).ok().and_then(Pid::from_raw).expect("the number is that of a process");
+    kill_process(pid, signal).expect("the process exists");
 }
 
 /// This program with these arguments, by a user whose state is there and who has no other environment.

@@ -23,14 +23,13 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use quorla_client::clock::Stopwatch;
-use tokio::signal::unix::SignalKind;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::figures::Figures;
 use crate::local::{Cluster, Settings};
 use crate::output::Output;
-use crate::stop::listen;
+use crate::own_cluster::OwnCluster;
 pub(crate) use disk::measure as measure_disk;
 use floor::Floor;
 use load::Pacing;
@@ -286,29 +285,15 @@ impl BenchCommand {
 pub(crate) async fn run(command: &BenchCommand, output: &Output) -> Result<Exit, Fault> {
     let floor = command.floor()?;
     // Ctrl-C waits until the floor is measured, so that its file is removed.
-    let mut interrupts = listen(SignalKind::interrupt())?;
+    let own = OwnCluster::new(command.settings())?;
     let before_per_s = floor.per_s(output).await?;
     let since = Stopwatch::start();
-    let mut cluster = tokio::select! {
-        biased;
-        _ = interrupts.recv() => return Ok(Exit::INTERRUPTED),
-        started = start(command.settings(), output) => started?,
-    };
-    let measured = tokio::select! {
-        measured = measure(&mut cluster, since, command, output) => Some(measured),
-        _ = interrupts.recv() => None,
-    };
-    cluster.stop().await?;
-    let Some(measured) = measured.transpose()? else { return Ok(Exit::INTERRUPTED) };
+    let work = async |cluster: &mut Cluster| measure(cluster, since, command, output).await;
+    let Some(measured) = own.run(output, work).await? else { return Ok(Exit::INTERRUPTED) };
     // The speed of a shared machine changes, so the floor is measured before and after.
     let floor_per_s = f64::midpoint(before_per_s, floor.per_s(output).await?);
     let workload = measured.workload;
     print(workload, measured.beside(&floor, floor_per_s), output)
-}
-
-async fn start(settings: Settings, output: &Output) -> Result<Cluster, Fault> {
-    output.say(format!("starting {} node processes", settings.nodes));
-    Cluster::start(settings).await
 }
 
 async fn measure(

@@ -7,6 +7,7 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{Cluster, Settings};
 use crate::output::Output;
+use crate::own_cluster::OwnCluster;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  quorla demo")]
@@ -19,16 +20,9 @@ pub(crate) struct Demo {
 }
 
 pub(crate) async fn run(arguments: &Demo, output: &Output) -> Result<Exit, Fault> {
-    output.say(format!("starting {} node processes", arguments.nodes));
     let settings = Settings { nodes: usize::from(arguments.nodes), ..Settings::default() };
-    let mut target = Target::Own(Box::new(Cluster::start(settings).await?));
-    let verdict = tokio::select! {
-        verdict = hurt_leader(&mut target, Harm::Kill, &arguments.drill, output) => verdict,
-        _ = tokio::signal::ctrl_c() => Ok(Exit::INTERRUPTED),
+    let drill = async |cluster: &mut Cluster| {
+        hurt_leader(&mut Target::Own(cluster), Harm::Kill, &arguments.drill, output).await
     };
-    // The verdict is the result. A node that does not stop cleanly is only reported.
-    if let Err(fault) = target.stop().await {
-        output.fault(&fault);
-    }
-    verdict
+    Ok(OwnCluster::new(settings)?.run(output, drill).await?.unwrap_or(Exit::INTERRUPTED))
 }

@@ -76,10 +76,7 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
         overrides: arguments.overrides.clone(),
         ..Settings::default()
     };
-    let cluster = tokio::select! {
-        started = Cluster::start(settings) => started?,
-        () = stop.asked() => return Ok(Exit::INTERRUPTED),
-    };
+    let Some(cluster) = Cluster::start_unless(settings, stop.asked()).await? else { return Ok(Exit::INTERRUPTED) };
     let mut signposts = Signposts { profile: write_profile(&cluster)?, token: PathBuf::new() };
     starting.done();
     let (token, path) = write_token(&cluster).await?;

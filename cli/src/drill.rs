@@ -36,6 +36,7 @@ use crate::fault::Fault;
 use crate::figures::Figures;
 use crate::local::{Cluster, Settings};
 use crate::output::Output;
+use crate::own_cluster::OwnCluster;
 use crate::session::Session;
 use progress::Progress;
 use verdict::Verdict;
@@ -138,17 +139,7 @@ async fn on_own_cluster(
     output: &Output,
     drill: impl AsyncFnOnce(&mut Cluster) -> Result<Figures, Fault>,
 ) -> Result<Exit, Fault> {
-    output.say(format!("starting {} node processes", settings.nodes));
-    let mut cluster = Cluster::start(settings).await?;
-    let figures = tokio::select! {
-        figures = drill(&mut cluster) => Some(figures),
-        _ = tokio::signal::ctrl_c() => None,
-    };
-    // The verdict is the result. A node that does not stop cleanly is only reported.
-    if let Err(fault) = cluster.stop().await {
-        output.fault(&fault);
-    }
-    let Some(figures) = figures.transpose()? else { return Ok(Exit::INTERRUPTED) };
+    let Some(figures) = OwnCluster::new(settings)?.run(output, drill).await? else { return Ok(Exit::INTERRUPTED) };
     let holds = figures.holds();
     output.document(&figures.document(name))?;
     if holds {
@@ -176,7 +167,7 @@ async fn has_quorum(session: &Session, harm: Harm) -> Result<(), Fault> {
 /// Hashes many files with the cluster, disturbs its leader meanwhile, and compares the results with digests computed
 /// here.
 pub(crate) async fn hurt_leader(
-    target: &mut Target,
+    target: &mut Target<'_>,
     harm: Harm,
     arguments: &Load,
     output: &Output,

@@ -42,6 +42,7 @@ mod mcp;
 mod meant;
 mod node;
 mod output;
+mod own_cluster;
 mod profile;
 mod queue;
 mod results;

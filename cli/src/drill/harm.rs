@@ -53,7 +53,7 @@ impl Harm {
     }
 
     /// Ends the failure, and waits until the node takes part again.
-    pub(super) async fn heal(self, target: &mut Target, client: &Client, hit: &Killed) -> Result<(), Fault> {
+    pub(super) async fn heal(self, target: &mut Target<'_>, client: &Client, hit: &Killed) -> Result<(), Fault> {
         if self == Self::Kill {
             return target.restart(&hit.node).await;
         }

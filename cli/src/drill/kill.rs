@@ -42,7 +42,7 @@ pub(super) struct Killed {
 }
 
 pub(super) async fn in_the_middle(
-    target: &mut Target,
+    target: &mut Target<'_>,
     harm: Harm,
     client: &Client,
     progress: &Progress,
@@ -61,7 +61,12 @@ pub(super) async fn in_the_middle(
     result
 }
 
-async fn wait_and_hurt(target: &mut Target, harm: Harm, client: &Client, progress: &Progress) -> Result<Killed, Fault> {
+async fn wait_and_hurt(
+    target: &mut Target<'_>,
+    harm: Harm,
+    client: &Client,
+    progress: &Progress,
+) -> Result<Killed, Fault> {
     let mut quiet = Stopwatch::start();
     let mut ended_last = 0;
     loop {

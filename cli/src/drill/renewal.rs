@@ -18,6 +18,7 @@ use crate::fault::Fault;
 use crate::job::span_ms;
 use crate::local::{Cluster, Settings};
 use crate::output::{Output, span};
+use crate::own_cluster::OwnCluster;
 use verdict::{Verdict, Watched};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -40,22 +41,15 @@ pub(crate) struct Renewal {
 }
 
 pub(crate) async fn run(arguments: &Renewal, output: &Output) -> Result<Exit, Fault> {
-    output.say(format!("starting {} node processes with certificates for {}", arguments.nodes, span(arguments.life)));
+    output.say(format!("certificates will be valid for {}", span(arguments.life)));
     let settings = Settings {
         nodes: usize::from(arguments.nodes),
         log_filter: "warn".to_owned(),
         certificate_life: Some(Duration::from_millis(arguments.life)),
         ..Settings::default()
     };
-    let cluster = Cluster::start(settings).await?;
-    let verdict = tokio::select! {
-        verdict = drill(&cluster, arguments, output) => Some(verdict),
-        _ = tokio::signal::ctrl_c() => None,
-    };
-    if let Err(fault) = cluster.stop().await {
-        output.fault(&fault);
-    }
-    let Some(verdict) = verdict.transpose()? else { return Ok(Exit::INTERRUPTED) };
+    let work = async |cluster: &mut Cluster| drill(cluster, arguments, output).await;
+    let Some(verdict) = OwnCluster::new(settings)?.run(output, work).await? else { return Ok(Exit::INTERRUPTED) };
     output.document(&verdict.document())?;
     if verdict.holds() {
         output.say("verdict: every certificate was renewed, and no client noticed");

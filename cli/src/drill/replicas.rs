@@ -14,7 +14,7 @@ pub(super) fn of(cluster: &Cluster) -> Vec<Options> {
 }
 
 /// Connection options for each node of the cluster that a drill runs on.
-pub(super) fn of_target(target: &Target) -> Result<Vec<Options>, Fault> {
+pub(super) fn of_target(target: &Target<'_>) -> Result<Vec<Options>, Fault> {
     let pinned = |name: String| {
         let address = target.address(&name);
         let address =

@@ -17,6 +17,7 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{Cluster, Settings};
 use crate::output::{Output, span};
+use crate::own_cluster::OwnCluster;
 pub(in crate::drill) use load::{Load, Told};
 use verdict::Verdict;
 
@@ -50,7 +51,6 @@ pub(crate) struct Soak {
 }
 
 pub(crate) async fn run(arguments: &Soak, output: &Output) -> Result<Exit, Fault> {
-    output.say(format!("starting {} node processes", arguments.nodes));
     let settings = Settings {
         nodes: usize::from(arguments.nodes),
         directory: arguments.data_dir.clone(),
@@ -58,15 +58,8 @@ pub(crate) async fn run(arguments: &Soak, output: &Output) -> Result<Exit, Fault
         configuration: RETENTION.to_owned(),
         ..Settings::default()
     };
-    let cluster = Cluster::start(settings).await?;
-    let verdict = tokio::select! {
-        verdict = soak(&cluster, arguments.minutes, output) => Some(verdict),
-        _ = tokio::signal::ctrl_c() => None,
-    };
-    if let Err(fault) = cluster.stop().await {
-        output.fault(&fault);
-    }
-    let Some(verdict) = verdict.transpose()? else { return Ok(Exit::INTERRUPTED) };
+    let work = async |cluster: &mut Cluster| soak(cluster, arguments.minutes, output).await;
+    let Some(verdict) = OwnCluster::new(settings)?.run(output, work).await? else { return Ok(Exit::INTERRUPTED) };
     output.document(&verdict.document())?;
     if verdict.holds() {
         output.say("verdict: nothing grew, and nothing went wrong");

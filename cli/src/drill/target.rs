@@ -13,9 +13,9 @@ use crate::local::{CUT_OFF, Cluster, Control, runs};
 const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-pub(crate) enum Target {
+pub(crate) enum Target<'a> {
     /// Started by this process.
-    Own(Box<Cluster>),
+    Own(&'a mut Cluster),
     /// Started by `quorla dev`.
     Dev(Box<DevTarget>),
 }
@@ -27,7 +27,7 @@ pub(crate) struct DevTarget {
     killed: Option<u32>,
 }
 
-impl Target {
+impl Target<'_> {
     /// The dev cluster of a profile.
     pub(super) fn dev(name: &str, profile: &Profile, harm: Harm) -> Result<Self, Fault> {
         let Some(path) = &profile.control else {
@@ -104,14 +104,6 @@ impl Target {
                 cluster.restart(position).await
             }
             Self::Dev(dev) => dev.restart(name).await,
-        }
-    }
-
-    /// Stops the cluster if it was started for the drill.
-    pub(crate) async fn stop(self) -> Result<(), Fault> {
-        match self {
-            Self::Own(cluster) => cluster.stop().await,
-            Self::Dev(_) => Ok(()),
         }
     }
 }

@@ -63,10 +63,29 @@ impl Cluster {
     /// If a node does not start, with the end of its log.
     pub async fn start(settings: Settings) -> Result<Self, Fault> {
         let mut cluster = Self::prepare(settings)?;
-        cluster.start_all().await?;
-        cluster.keep_ports()?;
-        cluster.wait_formed().await?;
+        cluster.form().await?;
         Ok(cluster)
+    }
+
+    /// Like [`Cluster::start`], but returns `None` if `interrupted` completes first.
+    pub(crate) async fn start_unless(settings: Settings, interrupted: impl Future) -> Result<Option<Self>, Fault> {
+        let mut cluster = Self::prepare(settings)?;
+        tokio::select! {
+            biased;
+            _ = interrupted => {}
+            formed = cluster.form() => return formed.map(|()| Some(cluster)),
+        }
+        // Dropping a node does not wait for its end, so it could create a file while its directory is removed.
+        for node in &mut cluster.nodes {
+            node.kill().await?;
+        }
+        Ok(None)
+    }
+
+    async fn form(&mut self) -> Result<(), Fault> {
+        self.start_all().await?;
+        self.keep_ports()?;
+        self.wait_formed().await
     }
 
     fn prepare(settings: Settings) -> Result<Self, Fault> {

@@ -98,7 +98,9 @@ pub(crate) enum BenchCommand {
         The leader is killed and restarted under a steady load of submits. The report has the longest time without an \
         accepted submit for each kill; the goals are a median of 1 s and a maximum of 3 s. It also has the latency of \
         submits, counted from when each was due. At the end, one more leader is killed while it runs a job. The report \
-        has the time until the next attempt of that job prints, which includes waiting for the old lease to expire."
+        has the time until the next attempt of that job prints, which includes waiting for the old lease to expire. \
+        With a high --rate, there may be fewer kills: the load ends when a million jobs wait, which is the most that a cluster \
+        accepts."
     )]
     Failover(Failover),
     /// Measure how submits, lists, memory and a restart change with the number of jobs

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::load::{Load, Shape};
 use super::measured::Measured;
-use super::submit::{submit, tomorrow};
+use super::submit::{room, submit, tomorrow, until_full};
 use super::takeover;
 use crate::drill::Probe;
 use crate::fault::Fault;
@@ -16,6 +16,8 @@ use crate::output::{Output, span};
 
 /// Pause between the recovery of the cluster and the next kill.
 const SETTLES: Duration = Duration::from_secs(2);
+/// The load leaves room for this many jobs, because measuring the pauses and the takeover needs some, too.
+const JOBS_RESERVED: u64 = 100;
 /// Goals for the time without an accepted submit: the median of all kills, and the longest.
 const PAUSE_P50_MS_GOAL: f64 = 1_000.0;
 const PAUSE_MS_GOAL: f64 = 3_000.0;
@@ -26,7 +28,8 @@ const TAKEOVER_MS_GOAL: f64 = 14_000.0;
 pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output: &Output) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let (of_load, job) = (client.clone(), tomorrow(&client));
-    let load = Load::start(Shape::Open(rate), u64::MAX, move || submit(of_load.clone(), job.clone()));
+    let jobs_max = room(&client).await?.saturating_sub(JOBS_RESERVED);
+    let load = Load::start(Shape::Open(rate), jobs_max, move || submit(of_load.clone(), job.clone()));
     let (mut pauses, mut pauses_ms) = (Latencies::new(), Vec::new());
     for _ in 0..kills {
         let probe = Probe::start(client.clone());
@@ -34,15 +37,19 @@ pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output
         let leader = cluster.replace_leader().await?;
         cluster.wait_formed().await?;
         let pause_ms = probe.stop().await?.longest_ms;
+        // A pause counts only if the load lasted until its end.
+        if !load.has_calls_left() {
+            break;
+        }
         output.say(format!("killed the leader {leader}: no submit was accepted for {}", span(pause_ms)));
         pauses.record(Duration::from_millis(pause_ms));
         pauses_ms.push(pause_ms);
     }
     let seen = load.stop().await?;
+    let mut measured = until_full("failover", &seen, !pauses_ms.is_empty())?;
     let taken_over = takeover::measure(cluster).await?;
-    let mut measured = seen.measured("failover", "submits");
     let figures = &mut measured.figures;
-    figures.tell("kills", "leaders killed", Amount::Count(u64::from(kills)));
+    figures.tell("kills", "leaders killed", Amount::of(pauses_ms.len()));
     let goal = Some(Bound::AtMost(Amount::Ms(PAUSE_P50_MS_GOAL)));
     figures.aim("pause_p50_ms", "without an accepted submit after a kill, p50", Amount::Ms(pauses.ms(0.5)), goal);
     let goal = Some(Bound::AtMost(Amount::Ms(PAUSE_MS_GOAL)));

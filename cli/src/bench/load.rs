@@ -48,7 +48,6 @@ pub(super) type Came = Result<Option<Duration>, Fault>;
 
 /// Load that runs until it is stopped or has no calls left. Dropping it ends it at once.
 pub(super) struct Load {
-    since: Stopwatch,
     shared: Arc<Shared>,
     running: JoinSet<Result<(), JoinError>>,
 }
@@ -100,12 +99,21 @@ impl Load {
     {
         let shared =
             Arc::new(Shared { over: OnceLock::new(), calls_left: calls_max.into(), seen: Mutex::new(Seen::of(shape)) });
-        let (since, mut running) = (Stopwatch::start(), JoinSet::new());
-        match shape {
-            Shape::Closed(callers) => running.spawn(answer_by_answer(callers, call, Arc::clone(&shared))),
-            Shape::Open(per_s) => running.spawn(second_by_second(per_s, call, Arc::clone(&shared))),
-        };
-        Self { since, shared, running }
+        let (since, of_task) = (Stopwatch::start(), Arc::clone(&shared));
+        let mut running = JoinSet::new();
+        running.spawn(async move {
+            let ended = match shape {
+                Shape::Closed(callers) => answer_by_answer(callers, call, Arc::clone(&of_task)).await,
+                Shape::Open(per_s) => second_by_second(per_s, call, Arc::clone(&of_task)).await,
+            };
+            of_task.seen().elapsed = since.elapsed();
+            ended
+        });
+        Self { shared, running }
+    }
+
+    pub(super) fn has_calls_left(&self) -> bool {
+        self.shared.calls_left.load(Ordering::Relaxed) > 0
     }
 
     /// Starts no more calls, and waits for those in progress.
@@ -114,7 +122,6 @@ impl Load {
         self.shared.over.set(Instant::now()).ok();
         self.ended().await?;
         let mut seen = std::mem::replace(&mut *self.shared.seen(), Seen::of(Shape::Closed(0)));
-        seen.elapsed = self.since.elapsed();
         seen.calls_left = self.shared.calls_left.load(Ordering::Relaxed);
         Ok(seen)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::load::{Load, Shape};
 use super::measured::Measured;
-use super::submit::{room, submit, tomorrow, until_full};
+use super::submit::{jobs_left, report, submit, tomorrow};
 use super::takeover;
 use crate::drill::Probe;
 use crate::fault::Fault;
@@ -28,10 +28,10 @@ const TAKEOVER_MS_GOAL: f64 = 14_000.0;
 pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output: &Output) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let (of_load, job) = (client.clone(), tomorrow(&client));
-    let jobs_max = room(&client).await?.saturating_sub(JOBS_RESERVED);
+    let jobs_max = jobs_left(&client).await?.saturating_sub(JOBS_RESERVED);
     let load = Load::start(Shape::Open(rate), jobs_max, move || submit(of_load.clone(), job.clone()));
     let (mut pauses, mut pauses_ms) = (Latencies::new(), Vec::new());
-    for _ in 0..kills {
+    for _ in (0..kills).take_while(|_| load.has_calls_left()) {
         let probe = Probe::start(client.clone());
         tokio::time::sleep(SETTLES).await;
         let leader = cluster.replace_leader().await?;
@@ -46,10 +46,10 @@ pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output
         pauses_ms.push(pause_ms);
     }
     let seen = load.stop().await?;
-    let mut measured = until_full("failover", &seen, !pauses_ms.is_empty())?;
+    let mut measured = report("failover", &seen, !pauses_ms.is_empty())?;
     let taken_over = takeover::measure(cluster).await?;
     let figures = &mut measured.figures;
-    figures.tell("kills", "leaders killed", Amount::of(pauses_ms.len()));
+    figures.tell("kills", "kills measured", Amount::of(pauses_ms.len()));
     let goal = Some(Bound::AtMost(Amount::Ms(PAUSE_P50_MS_GOAL)));
     figures.aim("pause_p50_ms", "without an accepted submit after a kill, p50", Amount::Ms(pauses.ms(0.5)), goal);
     let goal = Some(Bound::AtMost(Amount::Ms(PAUSE_MS_GOAL)));

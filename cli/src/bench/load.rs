@@ -99,15 +99,17 @@ impl Load {
     {
         let shared =
             Arc::new(Shared { over: OnceLock::new(), calls_left: calls_max.into(), seen: Mutex::new(Seen::of(shape)) });
-        let (since, of_task) = (Stopwatch::start(), Arc::clone(&shared));
-        let mut running = JoinSet::new();
-        running.spawn(async move {
-            let ended = match shape {
-                Shape::Closed(callers) => answer_by_answer(callers, call, Arc::clone(&of_task)).await,
-                Shape::Open(per_s) => second_by_second(per_s, call, Arc::clone(&of_task)).await,
-            };
-            of_task.seen().elapsed = since.elapsed();
-            ended
+        let (since, mut running) = (Stopwatch::start(), JoinSet::new());
+        running.spawn({
+            let shared = Arc::clone(&shared);
+            async move {
+                let ended = match shape {
+                    Shape::Closed(callers) => answer_by_answer(callers, call, Arc::clone(&shared)).await,
+                    Shape::Open(per_s) => second_by_second(per_s, call, Arc::clone(&shared)).await,
+                };
+                shared.seen().elapsed = since.elapsed();
+                ended
+            }
         });
         Self { shared, running }
     }
@@ -249,6 +251,16 @@ mod tests {
             let json = seen.measured("calls", "calls").figures.document("calls").json;
             assert_eq!(json["count"], begun.load(Ordering::Relaxed), "{shape:?}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_load_without_calls_left_is_timed_until_its_last_call() {
+        let mut load = Load::start(Shape::Closed(1), 3, || async { Came::Ok(None) });
+        assert!(load.has_calls_left());
+        load.ended().await.unwrap();
+        assert!(!load.has_calls_left());
+        let elapsed = load.shared.seen().elapsed;
+        assert_eq!(load.stop().await.unwrap().elapsed, elapsed);
     }
 
     #[tokio::test]

@@ -14,8 +14,8 @@ const TOMORROW_MS: u64 = 24 * 60 * 60 * 1000;
 pub(super) async fn measure(cluster: &Cluster, pacing: &Pacing) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let job = tomorrow(&client);
-    let seen = pacing.run_at_most(room(&client).await?, move || submit(client.clone(), job.clone())).await?;
-    let mut measured = until_full("submit", &seen, seen.whole.count() > 0)?;
+    let seen = pacing.run_at_most(jobs_left(&client).await?, move || submit(client.clone(), job.clone())).await?;
+    let mut measured = report("submit", &seen, seen.whole.count() > 0)?;
     let (per_s, p50_ms) = goals(pacing.shape());
     measured.per_s_goal = per_s;
     measured.figures.spread("", "a submit", &seen.whole, p50_ms.map(|ms| ("p50", ms)));
@@ -23,18 +23,18 @@ pub(super) async fn measure(cluster: &Cluster, pacing: &Pacing) -> Result<Measur
 }
 
 /// How many more jobs the cluster accepts. The jobs of this load never end, and a full cluster would make the client wait.
-pub(super) async fn room(client: &Client) -> Result<u64, Fault> {
+pub(super) async fn jobs_left(client: &Client) -> Result<u64, Fault> {
     let jobs_max = u64::try_from(LIVE_JOBS_MAX).expect("a length fits 64 bits");
     Ok(jobs_max.saturating_sub(client.status().await?.jobs_live))
 }
 
-/// The result of a load that may have filled the cluster. Fails if that happened before the workload had a result.
-pub(super) fn until_full(workload: &'static str, seen: &Seen, has_result: bool) -> Result<Measured, Fault> {
+/// Reports the load, and whether it filled the cluster. Fails if that happened before the workload had a result.
+pub(super) fn report(workload: &'static str, seen: &Seen, has_result: bool) -> Result<Measured, Fault> {
     let is_full = seen.calls_left == 0;
     let why = format!("at most {LIVE_JOBS_MAX} jobs may wait");
     if is_full && !has_result {
-        let fault = Fault::other("measure submits", format!("the cluster is full: {why}"));
-        return Err(fault.hint("Leave out --data-dir, or name an empty directory."));
+        let fault = Fault::other(format!("measure {workload}"), format!("the cluster is full: {why}"));
+        return Err(fault.hint("Start with an empty --data-dir, or use a lower --rate."));
     }
     let mut measured = seen.measured(workload, "submits");
     measured.figures.field("ended_early", is_full);
@@ -83,7 +83,7 @@ mod tests {
     #[test]
     fn the_report_says_whether_the_cluster_became_full() {
         for (calls_left, ended_early) in [(0, true), (1, false)] {
-            let document = until_full("submit", &seen_with(calls_left), true).unwrap().figures.document("submit");
+            let document = report("submit", &seen_with(calls_left), true).unwrap().figures.document("submit");
             assert_eq!(document.json["ended_early"], ended_early);
             assert_eq!(document.table.render(false, false).contains("after 2.0 s"), ended_early);
         }
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn a_cluster_that_is_full_before_the_first_result_is_an_error() {
-        let fault = until_full("submit", &seen_with(0), false).err().unwrap();
+        let fault = report("submit", &seen_with(0), false).err().unwrap();
         assert!(fault.message.contains("the cluster is full"), "{}", fault.message);
     }
 }

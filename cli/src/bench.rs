@@ -29,7 +29,8 @@ use crate::fault::Fault;
 use crate::figures::Figures;
 use crate::local::{Cluster, Settings};
 use crate::output::Output;
-use crate::own_cluster::OwnCluster;
+use crate::stop::Stop;
+use crate::temporary_cluster;
 pub(crate) use disk::measure as measure_disk;
 use floor::Floor;
 use load::Pacing;
@@ -99,8 +100,7 @@ pub(crate) enum BenchCommand {
         accepted submit for each kill; the goals are a median of 1 s and a maximum of 3 s. It also has the latency of \
         submits, counted from when each was due. At the end, one more leader is killed while it runs a job. The report \
         has the time until the next attempt of that job prints, which includes waiting for the old lease to expire. \
-        With a high --rate, there may be fewer kills: the load ends when a million jobs wait, which is the most that a cluster \
-        accepts."
+        A high --rate can fill the cluster with delayed jobs; then there are fewer kills."
     )]
     Failover(Failover),
     /// Measure how submits, lists, memory and a restart change with the number of jobs
@@ -286,16 +286,19 @@ impl BenchCommand {
 
 pub(crate) async fn run(command: &BenchCommand, output: &Output) -> Result<Exit, Fault> {
     let floor = command.floor()?;
-    // Ctrl-C waits until the floor is measured, so that its file is removed.
-    let own = OwnCluster::new(command.settings())?;
+    // Ctrl-C while the floor is measured takes effect afterwards, so that its file is removed.
+    let mut stop = Stop::or_hangup()?;
     let before_per_s = floor.per_s(output).await?;
     let since = Stopwatch::start();
     let work = async |cluster: &mut Cluster| measure(cluster, since, command, output).await;
-    let Some(measured) = own.run(output, work).await? else { return Ok(Exit::INTERRUPTED) };
+    let Some(measured) = temporary_cluster::run(command.settings(), &mut stop, output, work).await? else {
+        return Ok(Exit::INTERRUPTED);
+    };
     // The speed of a shared machine changes, so the floor is measured before and after.
     let floor_per_s = f64::midpoint(before_per_s, floor.per_s(output).await?);
     let workload = measured.workload;
-    print(workload, measured.beside(&floor, floor_per_s), output)
+    let exit = print(workload, measured.beside(&floor, floor_per_s), output)?;
+    Ok(if stop.was_asked() { Exit::INTERRUPTED } else { exit })
 }
 
 async fn measure(

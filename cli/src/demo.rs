@@ -7,7 +7,8 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{Cluster, Settings};
 use crate::output::Output;
-use crate::own_cluster::OwnCluster;
+use crate::stop::Stop;
+use crate::temporary_cluster;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  quorla demo")]
@@ -24,5 +25,5 @@ pub(crate) async fn run(arguments: &Demo, output: &Output) -> Result<Exit, Fault
     let drill = async |cluster: &mut Cluster| {
         hurt_leader(&mut Target::Own(cluster), Harm::Kill, &arguments.drill, output).await
     };
-    Ok(OwnCluster::new(settings)?.run(output, drill).await?.unwrap_or(Exit::INTERRUPTED))
+    Ok(temporary_cluster::run(settings, &mut Stop::or_hangup()?, output, drill).await?.unwrap_or(Exit::INTERRUPTED))
 }

@@ -36,8 +36,9 @@ use crate::fault::Fault;
 use crate::figures::Figures;
 use crate::local::{Cluster, Settings};
 use crate::output::Output;
-use crate::own_cluster::OwnCluster;
 use crate::session::Session;
+use crate::stop::Stop;
+use crate::temporary_cluster;
 use progress::Progress;
 use verdict::Verdict;
 
@@ -139,7 +140,9 @@ async fn on_own_cluster(
     output: &Output,
     drill: impl AsyncFnOnce(&mut Cluster) -> Result<Figures, Fault>,
 ) -> Result<Exit, Fault> {
-    let Some(figures) = OwnCluster::new(settings)?.run(output, drill).await? else { return Ok(Exit::INTERRUPTED) };
+    let Some(figures) = temporary_cluster::run(settings, &mut Stop::or_hangup()?, output, drill).await? else {
+        return Ok(Exit::INTERRUPTED);
+    };
     let holds = figures.holds();
     output.document(&figures.document(name))?;
     if holds {

@@ -1,5 +1,6 @@
 //! Signals that end a command in the foreground: Ctrl-C, SIGTERM and, for some commands, the closing of their terminal.
 
+use futures::FutureExt as _;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::fault::Fault;
@@ -32,6 +33,11 @@ impl Stop {
             _ = self.terminate.recv() => {}
             () = heard(&mut self.hangup) => {}
         }
+    }
+
+    /// Whether a signal has arrived since the last look. Does not wait.
+    pub(crate) fn was_asked(&mut self) -> bool {
+        self.asked().now_or_never().is_some()
     }
 }
 

@@ -18,7 +18,8 @@ use crate::fault::Fault;
 use crate::job::span_ms;
 use crate::local::{Cluster, Settings};
 use crate::output::{Output, span};
-use crate::own_cluster::OwnCluster;
+use crate::stop::Stop;
+use crate::temporary_cluster;
 use verdict::{Verdict, Watched};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -41,7 +42,6 @@ pub(crate) struct Renewal {
 }
 
 pub(crate) async fn run(arguments: &Renewal, output: &Output) -> Result<Exit, Fault> {
-    output.say(format!("certificates will be valid for {}", span(arguments.life)));
     let settings = Settings {
         nodes: usize::from(arguments.nodes),
         log_filter: "warn".to_owned(),
@@ -49,7 +49,9 @@ pub(crate) async fn run(arguments: &Renewal, output: &Output) -> Result<Exit, Fa
         ..Settings::default()
     };
     let work = async |cluster: &mut Cluster| drill(cluster, arguments, output).await;
-    let Some(verdict) = OwnCluster::new(settings)?.run(output, work).await? else { return Ok(Exit::INTERRUPTED) };
+    let Some(verdict) = temporary_cluster::run(settings, &mut Stop::or_hangup()?, output, work).await? else {
+        return Ok(Exit::INTERRUPTED);
+    };
     output.document(&verdict.document())?;
     if verdict.holds() {
         output.say("verdict: every certificate was renewed, and no client noticed");
@@ -60,6 +62,7 @@ pub(crate) async fn run(arguments: &Renewal, output: &Output) -> Result<Exit, Fa
 }
 
 async fn drill(cluster: &Cluster, arguments: &Renewal, output: &Output) -> Result<Verdict, Fault> {
+    output.say(format!("the certificates of this cluster are valid for {}", span(arguments.life)));
     let lasts = Duration::from_secs(60 * u64::from(arguments.minutes));
     // One client stays connected to each node. If its connection is dropped, it has to connect a second time.
     let pinned = cluster.addresses().into_iter().map(|address| Client::connect(cluster.options().pinned_to(address)));

@@ -17,7 +17,8 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{Cluster, Settings};
 use crate::output::{Output, span};
-use crate::own_cluster::OwnCluster;
+use crate::stop::Stop;
+use crate::temporary_cluster;
 pub(in crate::drill) use load::{Load, Told};
 use verdict::Verdict;
 
@@ -59,7 +60,9 @@ pub(crate) async fn run(arguments: &Soak, output: &Output) -> Result<Exit, Fault
         ..Settings::default()
     };
     let work = async |cluster: &mut Cluster| soak(cluster, arguments.minutes, output).await;
-    let Some(verdict) = OwnCluster::new(settings)?.run(output, work).await? else { return Ok(Exit::INTERRUPTED) };
+    let Some(verdict) = temporary_cluster::run(settings, &mut Stop::or_hangup()?, output, work).await? else {
+        return Ok(Exit::INTERRUPTED);
+    };
     output.document(&verdict.document())?;
     if verdict.holds() {
         output.say("verdict: nothing grew, and nothing went wrong");

@@ -23,7 +23,7 @@ const TOLD_EVERY: Duration = Duration::from_secs(2);
 /// A running cluster. Dropping it kills all running nodes and removes a temporary directory.
 #[derive(Debug)]
 pub struct Cluster {
-    // Declared before the directory, so that the processes end before it is removed.
+    // Declared before the directory, so that the processes are killed before it is removed.
     nodes: Vec<NodeProcess>,
     identities: Identities,
     settings: Settings,
@@ -62,24 +62,28 @@ impl Cluster {
     /// # Errors
     /// If a node does not start, with the end of its log.
     pub async fn start(settings: Settings) -> Result<Self, Fault> {
-        let mut cluster = Self::prepare(settings)?;
-        cluster.form().await?;
-        Ok(cluster)
+        let started = Self::start_unless(settings, std::future::pending()).await?;
+        Ok(started.expect("nothing interrupts this start"))
     }
 
     /// Like [`Cluster::start`], but returns `None` if `interrupted` completes first.
-    pub(crate) async fn start_unless(settings: Settings, interrupted: impl Future) -> Result<Option<Self>, Fault> {
+    pub(crate) async fn start_unless(
+        settings: Settings,
+        interrupted: impl Future<Output = ()>,
+    ) -> Result<Option<Self>, Fault> {
         let mut cluster = Self::prepare(settings)?;
-        tokio::select! {
-            biased;
-            _ = interrupted => {}
-            formed = cluster.form() => return formed.map(|()| Some(cluster)),
-        }
-        // Dropping a node does not wait for its end, so it could create a file while its directory is removed.
+        let not_started = tokio::select! {
+            () = interrupted => Ok(None),
+            formed = cluster.form() => match formed {
+                Ok(()) => return Ok(Some(cluster)),
+                Err(fault) => Err(fault),
+            },
+        };
+        // Unlike a drop, this waits for the end of each node, so that none creates a file while the directory is removed.
         for node in &mut cluster.nodes {
             node.kill().await?;
         }
-        Ok(None)
+        not_started
     }
 
     async fn form(&mut self) -> Result<(), Fault> {

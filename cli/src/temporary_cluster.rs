@@ -1,0 +1,29 @@
+//! Runs a benchmark, a drill or the demo on a temporary cluster, which is stopped at the end, also after Ctrl-C.
+
+use crate::fault::Fault;
+use crate::local::{Cluster, Settings};
+use crate::output::Output;
+use crate::stop::Stop;
+
+/// Starts a cluster, runs `work` on it, and stops it. Returns `None` if a signal asked to stop earlier.
+pub(crate) async fn run<T>(
+    settings: Settings,
+    stop: &mut Stop,
+    output: &Output,
+    work: impl AsyncFnOnce(&mut Cluster) -> Result<T, Fault>,
+) -> Result<Option<T>, Fault> {
+    if stop.was_asked() {
+        return Ok(None);
+    }
+    output.say(format!("starting {} node processes", settings.nodes));
+    let Some(mut cluster) = Cluster::start_unless(settings, stop.asked()).await? else { return Ok(None) };
+    let result = tokio::select! {
+        result = work(&mut cluster) => Some(result),
+        () = stop.asked() => None,
+    };
+    // The result is valid even if a node does not stop in time.
+    if let Err(fault) = cluster.stop().await {
+        output.fault(&fault);
+    }
+    result.transpose()
+}

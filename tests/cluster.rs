@@ -34,6 +34,7 @@ mod limits;
 mod losses;
 mod node_life;
 mod once;
+mod open_files;
 mod operators;
 mod output;
 mod queues;

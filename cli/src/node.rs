@@ -5,6 +5,7 @@ mod drain;
 mod label;
 mod leave;
 mod list;
+pub(crate) mod open_files;
 mod remove;
 mod show;
 mod signals;

@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use rustix::process::{Resource, getrlimit};
-
 use super::finding::Finding;
+use crate::node;
 
 /// Socket buffer size that a node requests, for each direction.
 const SOCKET_BUFFER_BYTES: u64 = 4 << 20;
@@ -15,7 +14,7 @@ const KERNEL_WANTED: (u64, u64) = (5, 16);
 
 pub(super) fn findings() -> Vec<Finding> {
     let mut found: Vec<Finding> = ["rmem_max", "wmem_max"].into_iter().filter_map(socket_buffer).collect();
-    found.push(open_files(getrlimit(Resource::Nofile).current));
+    found.push(open_files(node::open_files::limit()));
     let release = rustix::system::uname().release().to_string_lossy().into_owned();
     found.push(kernel(&release));
     found
@@ -38,15 +37,13 @@ fn buffer(name: &str, bytes: u64) -> Finding {
 }
 
 fn open_files(limit: Option<u64>) -> Finding {
-    match limit {
-        Some(limit) if limit < OPEN_FILES_MIN => Finding::warning(
-            "open files",
-            format!("{limit} for a process of this shell"),
-            format!("ulimit -n {OPEN_FILES_MIN}, or LimitNOFILE= of the unit"),
-        ),
-        Some(limit) => Finding::ok("open files", format!("{limit} for a process of this shell")),
-        None => Finding::ok("open files", "not limited"),
+    let Some(limit) = limit else { return Finding::ok("open files", "not limited") };
+    let found = format!("{limit} for a node that this shell starts");
+    if limit >= OPEN_FILES_MIN {
+        return Finding::ok("open files", found);
     }
+    let remedy = format!("ulimit -n {OPEN_FILES_MIN} or more, as root in this shell; or LimitNOFILE= in the unit");
+    Finding::warning("open files", found, remedy)
 }
 
 fn kernel(release: &str) -> Finding {

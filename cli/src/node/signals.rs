@@ -11,7 +11,6 @@ use crate::stop::listen;
 
 /// Some supervisors send the first three on request (`sv 1`, `sv 2`, `sv alarm`). The kernel sends the last one if a
 /// file reaches the limit of `ulimit -f`. The write then fails, and the writer handles that.
-/// has reached `ulimit -f`; the write fails then, and what that means depends on the file.
 const OUTLIVED: [Number; 4] = [Number::USR1, Number::USR2, Number::ALARM, Number::XFSZ];
 
 /// SIGHUP: the log file was moved away, or the terminal has closed.

@@ -14,7 +14,7 @@ use quorla_node::{
 use tokio::signal::unix::SignalKind;
 
 use super::signals::Hangups;
-use super::supervisor;
+use super::{open_files, supervisor};
 use crate::carried;
 use crate::cluster::birth_fault;
 use crate::configured::Configured;
@@ -60,6 +60,7 @@ impl Start {
         if brings_token && join.is_none() {
             tracing::info!("the token is not used: this node has keys already");
         }
+        open_files::raise();
         let ended = runtime.block_on(async {
             tokio::select! {
                 ended = serve(config, join, self.parent.is_some()) => ended,

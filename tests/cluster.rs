@@ -25,6 +25,7 @@ mod failover;
 mod freeze;
 mod functions;
 mod graphs;
+mod growth;
 mod guard;
 mod install;
 mod jobs;

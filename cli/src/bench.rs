@@ -106,8 +106,10 @@ pub(crate) enum BenchCommand {
     /// Measure how submits, lists, memory and a restart change with the number of jobs
     #[command(after_help = "Example:\n  quorla bench growth --jobs 1000000 -o json\n\n\
         Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with all of them; then again \
-        after as many calls of a function have ended, too. The report begins with the rate of these calls. The last rates \
-        of submits and lists should be at least 0.8 of the first. At the end a follower is killed and restarted.\n\n\
+        after as many calls of a function have ended, too. The report begins with the rate of these calls. Then a follower \
+        is killed and restarted. At the end, a new cluster with 1,000 waiting jobs is measured, because the machine's speed \
+        may have changed since the start. The rates with all waiting jobs should be at least 0.8 of the first ones, and \
+        those with the ended jobs 0.8 of the new cluster's.\n\n\
         The goals in the report are for a million jobs, which take two to ten minutes. With few jobs, the database's \
         buffers make the memory for each job look much larger.")]
     Growth(growth::Growth),

@@ -60,25 +60,29 @@ struct Filling<'o> {
 pub(super) async fn measure(cluster: &mut Cluster, terms: &Growth, output: &Output) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let submits = terms.jobs / JOBS_PER_ROUND_SUBMIT;
-    let mut filling = Filling { client: client.clone(), submits, waiting: 0, figures: Figures::new(), output };
     let empty_mib = largest_rss_mib(&client).await?;
+    let mut filling = Filling { client, submits, waiting: 0, figures: Figures::new(), output };
+    filling.warm_up().await?;
     let first = filling.measure_waiting("first", FIRST_JOBS).await?;
     filling.measure_waiting("tenth", terms.jobs / 10).await?;
     filling.fill(terms.jobs - submits).await?;
-    let grown_bytes = largest_rss_mib(&client).await?.saturating_sub(empty_mib) << 20;
-    let all = filling.measure_waiting("waiting", terms.jobs - submits).await?;
+    let grown_bytes = largest_rss_mib(&filling.client).await?.saturating_sub(empty_mib) << 20;
+    let bytes_per_job = Amount::Count(grown_bytes / u64::from(filling.waiting));
+    let waiting = filling.measure_waiting("waiting", terms.jobs - submits).await?;
     let since = Stopwatch::start();
-    end_calls(cluster, &client, terms.jobs, output).await?;
+    end_calls(cluster, &filling.client, terms.jobs, output).await?;
     let mut measured = Measured::new("growth", "calls", terms.jobs.into(), since.elapsed());
-    let last = filling.measure("ended", &format!("and {} ended", terms.jobs)).await?;
+    let ended = filling.measure("ended", &format!("and {} ended", terms.jobs)).await?;
+    let restart = Amount::time(restart_follower(cluster).await?);
+    // The first rates are minutes old by now, and the speed of a shared machine changes in that time.
+    let new = filling.measure_new_cluster(cluster).await?;
+
     let figures = &mut measured.figures;
     figures.append(filling.figures);
-    all.compare(first, "waiting", figures);
-    last.compare(first, "ended", figures);
-    let bytes = Amount::Count(grown_bytes / u64::from(filling.waiting));
+    waiting.compare("waiting", first, &format!("{FIRST_JOBS} waiting"), figures);
+    ended.compare("ended", new, "the new cluster", figures);
     let goal = Some(Bound::AtMost(Amount::Count(BYTES_PER_JOB_GOAL)));
-    figures.aim("bytes_per_job", "bytes of memory for each waiting job", bytes, goal);
-    let restart = Amount::time(restart_follower(cluster).await?);
+    figures.aim("bytes_per_job", "bytes of memory for each waiting job", bytes_per_job, goal);
     let goal = Some(Bound::AtMost(Amount::Ms(RESTART_MS_GOAL)));
     figures.aim("restart_ms", "from the kill of a node until it answered a list", restart, goal);
     Ok(measured)
@@ -100,6 +104,23 @@ impl Filling<'_> {
     async fn measure_waiting(&mut self, key: &str, waiting: u32) -> Result<Rates, Fault> {
         self.fill(waiting).await?;
         self.measure(key, &format!("{waiting} waiting")).await
+    }
+
+    /// Runs a round that is not measured. A cluster that has just started is slower, and would make large ledgers look faster.
+    async fn warm_up(&self) -> Result<(), Fault> {
+        self.submits_per_s().await?;
+        self.lists_per_s().await.map(drop)
+    }
+
+    /// Replaces the cluster, and repeats the first measurement.
+    async fn measure_new_cluster(&mut self, cluster: &mut Cluster) -> Result<Rates, Fault> {
+        self.output.say("starting a new cluster for comparison");
+        cluster.replace_with_new().await?;
+        self.client = cluster.client().await?;
+        self.waiting = 0;
+        self.warm_up().await?;
+        self.fill(FIRST_JOBS).await?;
+        self.measure("new", &format!("a new cluster, {FIRST_JOBS} waiting")).await
     }
 
     /// Measures the rates, and adds them to the figures under this key and label.
@@ -139,10 +160,11 @@ impl Filling<'_> {
 }
 
 impl Rates {
-    fn compare(self, first: Self, key: &str, figures: &mut Figures) {
-        let submits = self.submits_per_s / first.submits_per_s;
-        for (what, ratio) in [("submits", submits), ("lists", self.lists_per_s / first.lists_per_s)] {
-            let label = format!("{what} with all {key} jobs, relative to the first");
+    /// Adds the ratios of these rates to those of a small ledger.
+    fn compare(self, key: &str, small: Self, small_label: &str, figures: &mut Figures) {
+        let submits = self.submits_per_s / small.submits_per_s;
+        for (what, ratio) in [("submits", submits), ("lists", self.lists_per_s / small.lists_per_s)] {
+            let label = format!("{what} with all {key} jobs, relative to {small_label}");
             let goal = Some(Bound::AtLeast(Amount::Ratio(RATIO_GOAL)));
             figures.aim(&format!("{key}_{what}_ratio"), &label, Amount::Ratio(ratio), goal);
         }

@@ -80,10 +80,27 @@ impl Cluster {
             },
         };
         // Unlike a drop, this waits for the end of each node, so that none creates a file while the directory is removed.
-        for node in &mut cluster.nodes {
+        cluster.kill_all().await?;
+        not_started
+    }
+
+    /// Kills all nodes, and starts an empty cluster with the same settings in a new subdirectory. The old files are not removed
+    /// yet, because that would slow the disk down. [`Cluster::directory`] and [`Cluster::options_for`] still refer to them.
+    pub(crate) async fn replace_with_new(&mut self) -> Result<(), Fault> {
+        self.kill_all().await?;
+        let directory = tempfile::Builder::new().prefix("new-").tempdir_in(self.directory());
+        let directory = directory.map_err(|error| Fault::other("create a directory for a new cluster", error))?;
+        let new = Self::prepare(Settings { directory: Some(directory.keep()), ..self.settings.clone() })?;
+        self.nodes = new.nodes;
+        self.identities = new.identities;
+        self.form().await
+    }
+
+    async fn kill_all(&mut self) -> Result<(), Fault> {
+        for node in &mut self.nodes {
             node.kill().await?;
         }
-        not_started
+        Ok(())
     }
 
     async fn form(&mut self) -> Result<(), Fault> {

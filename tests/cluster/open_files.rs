@@ -1,20 +1,18 @@
 //! A node that starts with a low soft limit of open files, as in most shells.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
 
 use quorla_cli::local::Settings;
 use quorla_tests::command::Shell;
+use quorla_tests::program_file::write_program;
 use quorla_tests::trial::{Trial, settings};
 
 #[tokio::test]
 async fn a_node_raises_its_limit_of_open_files_but_not_that_of_its_jobs() {
     let directory = tempfile::tempdir().unwrap();
-    let limited = directory.path().join("limited");
     let program = settings(1).binary.unwrap();
     let script = format!("#!/bin/sh -e\nulimit -Sn 1024\nulimit -Hn 2048\nexec '{}' \"$@\"\n", program.display());
-    fs::write(&limited, script).unwrap();
-    fs::set_permissions(&limited, fs::Permissions::from_mode(0o755)).unwrap();
+    let limited = write_program(directory.path().join("limited"), script);
 
     let trial = Trial::start(Settings { binary: Some(limited), ..settings(1) }).await;
 

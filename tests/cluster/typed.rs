@@ -1,9 +1,9 @@
 //! What people really type and save: relative paths, files of Windows editors, local times, repeated commands.
 
-use std::os::unix::fs::PermissionsExt as _;
 use std::process::Output;
 
 use quorla_tests::command::Shell;
+use quorla_tests::program_file::write_program;
 use quorla_tests::trial::{Trial, settings};
 use serde_json::Value;
 
@@ -47,8 +47,7 @@ impl Person {
     }
 
     fn save_program(&self, name: &str, content: &str) {
-        self.save(name, content);
-        std::fs::set_permissions(self.home.path().join(name), std::fs::Permissions::from_mode(0o755)).unwrap();
+        write_program(self.home.path().join(name), content);
     }
 }
 

@@ -17,6 +17,7 @@ pub mod machines;
 mod namespaces;
 pub mod network;
 pub mod page;
+pub mod program_file;
 pub mod pulse;
 pub mod relay;
 pub mod released;

@@ -8,12 +8,12 @@ use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd as _;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::left_out::{Needs, leave_out};
 use crate::namespaces::{empty_network, leave_the_machine};
+use crate::program_file::write_program;
 
 /// No machine has this link address: what is sent there is lost.
 const NOWHERE: &str = "02:00:00:00:00:01";
@@ -123,11 +123,8 @@ impl Port {
     /// When the script can't be written.
     #[must_use]
     pub fn program(&self, program: &Path, directory: &Path) -> PathBuf {
-        let script = directory.join(format!("run-on-{}", self.name));
         let text = format!("#!/bin/sh\nexec nsenter --net={} '{}' \"$@\"\n", self.network_path(), program.display());
-        fs::write(&script, text).expect("the directory takes a file");
-        fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).expect("the file is ours");
-        script
+        write_program(directory.join(format!("run-on-{}", self.name)), text)
     }
 
     /// What this machine sends to that one is lost from now on. The other direction stays.

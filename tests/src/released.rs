@@ -7,6 +7,7 @@ use std::process::Command;
 use serde_json::{Map, Value};
 
 use crate::left_out::{Needs, leave_out};
+use crate::program_file::write_program;
 
 /// Commands, each with what it printed with `-o json`.
 pub type Shown = Map<String, Value>;
@@ -135,14 +136,8 @@ impl Release {
         };
         assert!(output.status.success(), "unpack quorla.xz: {output:?}");
         // Tests that run side by side may all do this: each renames a whole file.
-        let part = program.with_extension(std::process::id().to_string());
-        let written = std::fs::write(&part, output.stdout).and_then(|()| make_executable(&part));
-        written.and_then(|()| std::fs::rename(&part, program)).expect("the released program is written");
+        let part = write_program(program.with_extension(std::process::id().to_string()), output.stdout);
+        std::fs::rename(part, program).expect("the released program is written");
         Some(())
     }
-}
-
-fn make_executable(path: &Path) -> std::io::Result<()> {
-    use std::os::unix::fs::PermissionsExt as _;
-    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755))
 }

@@ -3,12 +3,12 @@
 //! That needs root or user namespaces. The disk is the process's and is gone with it.
 
 use std::fs::File;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorla_cli::local::NodeProcess;
 
+use crate::program_file::write_program;
 use crate::trial::program;
 
 /// A file that takes room from a node, on its own disk.
@@ -42,7 +42,6 @@ pub fn with_small_disk_for_all(directory: &Path, node: &str, folder: &str, mebib
 /// When the script can't be written.
 #[must_use]
 pub fn with_mounted_data(directory: &Path) -> PathBuf {
-    let script = directory.join("quorla-on-its-own-disk");
     let text = format!(
         r#"#!/bin/sh
 data="$(dirname "$4")/data"
@@ -52,13 +51,10 @@ exec {unshare} sh -c 'mount --bind "$0" "$0" && exec "$@"' "$data" "{program}" "
         unshare = unshare().join(" "),
         program = program().display(),
     );
-    std::fs::write(&script, text).expect("the directory takes a file");
-    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).expect("the file is ours");
-    script
+    write_program(directory.join("quorla-on-its-own-disk"), text)
 }
 
 fn mounting(directory: &Path, node: &str, folder: &str, mebibytes: u32, then: &str) -> PathBuf {
-    let script = directory.join("quorla-on-a-small-disk");
     let (program, healed) = (program(), directory.join("is-healed"));
     let text = format!(
         r#"#!/bin/sh
@@ -75,9 +71,7 @@ exec "{program}" "$@"
         program = program.display(),
         unshare = unshare().join(" "),
     );
-    std::fs::write(&script, text).expect("the directory takes a file");
-    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).expect("the file is ours");
-    script
+    write_program(directory.join("quorla-on-a-small-disk"), text)
 }
 
 /// Takes room from the small disk over this folder of a node's data until so much is free; more than is free gives some back.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
 
 use quorla_client::JobId;
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::eventually;
+use quorla_tests::program_file::write_program;
 use quorla_tests::seed::seeded;
 use quorla_tests::trial::{Trial, settings, with_short_leases};
 use rand::RngExt as _;
@@ -41,9 +41,7 @@ impl Nightly {
         let shell = Shell::of(&trial);
         let directory = tempfile::tempdir().unwrap();
         for step in ["fetch", "transform", "report", "clean-up"] {
-            let path = directory.path().join(format!("{step}.sh"));
-            fs::write(&path, SCRIPT).unwrap();
-            fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+            write_program(directory.path().join(format!("{step}.sh")), SCRIPT);
         }
         apply(&shell, &include_str!("nightly.toml").replace("/srv", directory.path().to_str().unwrap())).await;
         // The test may run at 02:30.

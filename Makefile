@@ -130,7 +130,7 @@ tidy: build ## layering, sizes and banned words only
 sim: build ## the simulation: SEEDS=N many seeds, or SEED=N to replay one
 	@$(in_env) export QUORLA_SIM_SEEDS=$(SEEDS) $(if $(SEED),QUORLA_SIM_SEED=$(SEED)); \
 	  if command -v cargo-nextest >/dev/null; then cargo nextest run --workspace --profile sim; \
-	  else cargo test --workspace --test all sim:: -- --nocapture; fi
+	  else cargo test --workspace --test sim -- --nocapture; fi
 
 demo: release ## three nodes, real jobs, the leader killed in the middle, a verdict
 	@$(quorla) $(DEMO)

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorla_ledger::{ids::JobId, key::StateSource, record::JobState};
 
 use super::{Fact, Invariant};
-use crate::sim::workload;
+use crate::workload;
 
 /// See the module.
 #[derive(Debug, Default)]

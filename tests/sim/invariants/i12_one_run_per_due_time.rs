@@ -11,7 +11,7 @@ use quorla_ledger::{
 };
 
 use super::{Committed, Fact, Invariant};
-use crate::sim::workload::definitions::SCHEDULE;
+use crate::workload::definitions::SCHEDULE;
 
 /// How far a schedule may be behind when it is removed, long after the last fault.
 const LAG_MS_MAX: u64 = 3_000;

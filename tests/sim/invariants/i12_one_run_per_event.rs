@@ -12,7 +12,7 @@ use quorla_ledger::{
 };
 
 use super::{Committed, Fact, Invariant};
-use crate::sim::workload::definitions::{HOOK, ON_FAILURE, ON_LOSS, READERS};
+use crate::workload::definitions::{HOOK, ON_FAILURE, ON_LOSS, READERS};
 
 /// See the module.
 #[derive(Debug, Default)]

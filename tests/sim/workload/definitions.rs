@@ -12,18 +12,18 @@ use quorla_ledger::{
 };
 
 use super::{Behaviour, key, step_spec};
-use crate::sim::dice::Dice;
+use crate::dice::Dice;
 
-pub(in crate::sim) const SCHEDULE: &str = "schedule";
-pub(in crate::sim) const HOOK: &str = "hook";
-pub(in crate::sim) const ON_FAILURE: &str = "on-failure";
-pub(in crate::sim) const ON_LOSS: &str = "on-loss";
+pub(crate) const SCHEDULE: &str = "schedule";
+pub(crate) const HOOK: &str = "hook";
+pub(crate) const ON_FAILURE: &str = "on-failure";
+pub(crate) const ON_LOSS: &str = "on-loss";
 /// Two definitions that read [`EVENT`].
-pub(in crate::sim) const READERS: [&str; 2] = ["reader-1", "reader-2"];
-pub(in crate::sim) const EVENT: &str = "orders";
+pub(crate) const READERS: [&str; 2] = ["reader-1", "reader-2"];
+pub(crate) const EVENT: &str = "orders";
 
 /// A new version of a definition.
-pub(in crate::sim) fn template(dice: &mut Dice, name: &str, now: Millis) -> Template {
+pub(crate) fn template(dice: &mut Dice, name: &str, now: Millis) -> Template {
     // The ledger tells versions apart by what the user wrote.
     let definition = Definition::new(name, JobRequest::new([dice.bits().to_string()])).on(trigger(dice, name));
     let mut spec = JobSpec { key: dice.chance(200).then(|| key(dice)), ..short_spec(dice, now) };
@@ -39,7 +39,7 @@ pub(in crate::sim) fn template(dice: &mut Dice, name: &str, now: Millis) -> Temp
 }
 
 /// Jobs of which later ones wait for earlier ones.
-pub(in crate::sim) fn graph(dice: &mut Dice, now: Millis) -> Vec<GraphSpec> {
+pub(crate) fn graph(dice: &mut Dice, now: Millis) -> Vec<GraphSpec> {
     let jobs = u8::try_from(dice.between(2, 5)).expect("few");
     let job = |position| {
         let after = (0..position).filter_map(|earlier| dice.chance(500).then_some((earlier, when(dice)))).collect();
@@ -48,7 +48,7 @@ pub(in crate::sim) fn graph(dice: &mut Dice, now: Millis) -> Vec<GraphSpec> {
     (0..jobs).map(job).collect()
 }
 
-pub(in crate::sim) fn when(dice: &mut Dice) -> When {
+pub(crate) fn when(dice: &mut Dice) -> When {
     [When::Success, When::Success, When::Success, When::Failure, When::End, When::End][dice.index(6)]
 }
 

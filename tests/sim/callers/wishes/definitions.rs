@@ -11,7 +11,7 @@ use quorla_ledger::{
 };
 
 use super::Wishes;
-use crate::sim::{
+use crate::{
     dice::Dice,
     messages::{Caller, ClientRequest, Held},
     workload::{
@@ -22,7 +22,7 @@ use crate::sim::{
 };
 
 impl Wishes {
-    pub(in crate::sim) fn with_definitions(dice: &mut Dice) -> Self {
+    pub(crate) fn with_definitions(dice: &mut Dice) -> Self {
         let optional = [ON_FAILURE, ON_LOSS, READERS[1]].into_iter().filter(|_| dice.chance(500));
         let to_apply = optional.chain([READERS[0], HOOK, SCHEDULE]).collect();
         Self { to_apply, has_schedule: true, ..Self::new(dice.between(12, 24), 4, None) }

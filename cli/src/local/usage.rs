@@ -69,11 +69,9 @@ mod tests {
     fn work_takes_processor_time() {
         let pid = std::process::id();
         let before = processor_time(pid).unwrap();
-        let mut rounds: u64 = 0;
-        while processor_time(pid).unwrap() == before {
-            rounds = std::hint::black_box(rounds + 1);
-        }
-        assert!(rounds > 0);
+        // Reading the time is the work. The kernel counts in ticks, so the first change may come at once, or after many reads.
+        let later = (0..1_000_000).map(|_| processor_time(pid).unwrap()).find(|time| *time != before);
+        assert!(later > Some(before), "{before:?} became {later:?}");
     }
 
     #[test]

@@ -88,7 +88,7 @@ impl Bench {
         self.index += 1;
         let batch = Batch::parse(payload).expect("it was built here");
         let applied = self.ledger.apply(&Entry { index: self.index, batch }, &self.tables);
-        self.tables.absorb(applied.changes);
+        self.tables.absorb(&applied.changes);
         applied.replies
     }
 

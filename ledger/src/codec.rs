@@ -23,8 +23,8 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     bytes
 }
 
-/// Returns the version that it takes to read the bytes.
-fn append<T: Serialize>(bytes: &mut Vec<u8>, value: &T) -> u8 {
+/// Encodes a value at the end of `bytes`. Returns the version that it takes to read the value.
+pub(crate) fn append<T: Serialize>(bytes: &mut Vec<u8>, value: &T) -> u8 {
     GROWTH.encode(value, bytes).expect("the ledger's types have nothing that bincode cannot encode")
 }
 
@@ -60,9 +60,10 @@ pub fn raise_version(command: &mut [u8], version: u8) {
 
 /// What the bytes of a command turned out to be.
 #[derive(Debug, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "it is taken apart at once, and a box would cost an allocation")]
 pub enum Decoded {
     /// A command.
-    Command(Box<Command>),
+    Command(Command),
     /// No command of a known version.
     Undecodable,
     /// A command of a version that this build does not know.
@@ -78,9 +79,7 @@ pub fn decode_command(bytes: &[u8]) -> Decoded {
 pub(crate) fn decode_command_of(newest: u8, bytes: &[u8]) -> Decoded {
     match bytes.split_first() {
         Some((&version, _)) if version > newest => Decoded::UnknownVersion(version),
-        Some((&version, rest)) if version > 0 => {
-            decode(rest).map_or(Decoded::Undecodable, |command| Decoded::Command(Box::new(command)))
-        }
+        Some((&version, rest)) if version > 0 => decode(rest).map_or(Decoded::Undecodable, Decoded::Command),
         _ => Decoded::Undecodable,
     }
 }

@@ -95,16 +95,23 @@ pub(crate) enum Stage {
     /// As queued, behind another job with its key: in no line.
     Behind,
     /// Running or stopping. With its record, so that its end takes no look into the tables: that is about 1 KiB for each slot
-    /// of the cluster that is taken. Boxed, because those that wait may be very many.
-    Placed(Box<JobRecord>),
+    /// of the cluster that is taken. Behind a pointer, because those that wait may be very many.
+    Placed(Arc<JobRecord>),
 }
 
 impl Hot {
     /// Takes a live job in; it must not be in yet.
-    pub(crate) fn index_job(&mut self, record: &JobRecord) {
+    pub(crate) fn index_job(&mut self, record: JobRecord) {
+        if let Some(stage) = Stage::of_waiting(&record) {
+            return self.index_in_stage(&record, stage);
+        }
+        let record = Arc::new(record);
+        self.index_in_stage(&record, Stage::Placed(Arc::clone(&record)));
+    }
+
+    fn index_in_stage(&mut self, record: &JobRecord, stage: Stage) {
         let line = self.queues.intern(&record.queue, &record.demand);
         let rank = Rank::of(record);
-        let stage = Stage::of(record);
         match &stage {
             // A task's array stands in line for it.
             Stage::Queued if !record.id.is_plain() => self.requeue_task(record.id, true),
@@ -228,6 +235,14 @@ impl Hot {
         }
     }
 
+    /// The same for the queue of this live job.
+    pub(crate) fn live_job_changed(&mut self, id: JobId) {
+        if self.queues.are_limited() {
+            let queue = Arc::clone(&self.line_of(id).expect("the job is live").queue);
+            self.settle_queue(&queue);
+        }
+    }
+
     /// Takes the lines of a queue out of those that are looked at, or puts them back, if that has changed: what it costs follows
     /// their number, not that of jobs.
     fn settle_queue(&mut self, queue: &str) {
@@ -255,18 +270,19 @@ impl Hot {
 }
 
 impl Stage {
-    fn of(record: &JobRecord) -> Self {
+    /// `None` for a job that has a place.
+    fn of_waiting(record: &JobRecord) -> Option<Self> {
         match &record.state {
-            JobState::Queued { .. } if record.paused.is_some() => Self::Held,
-            JobState::Queued { .. } if record.waits_for_turn() => Self::Behind,
-            JobState::Queued { .. } => Self::Queued,
-            JobState::Running(_) | JobState::Stopping { .. } => Self::Placed(Box::new(record.clone())),
-            _ => Self::Pausing,
+            JobState::Queued { .. } if record.paused.is_some() => Some(Self::Held),
+            JobState::Queued { .. } if record.waits_for_turn() => Some(Self::Behind),
+            JobState::Queued { .. } => Some(Self::Queued),
+            JobState::Running(_) | JobState::Stopping { .. } => None,
+            _ => Some(Self::Pausing),
         }
     }
 
     /// The record of who has a place.
-    pub(crate) fn record(&self) -> Option<&JobRecord> {
+    pub(crate) fn record(&self) -> Option<&Arc<JobRecord>> {
         if let Self::Placed(record) = self { Some(record) } else { None }
     }
 }

@@ -13,6 +13,7 @@ use crate::{
     apply::transaction::Transaction,
     array::{ArrayProgress, ArrayRecord},
     batch::Batch,
+    changes::Changes,
     codec::{self, Decoded},
     defect::Defect,
     hot::{Hot, nodes::HotNode},
@@ -23,6 +24,7 @@ use crate::{
     record::{DepartedRecord, JobRecord, MetaRecord, NodeRecord},
     reply::{Refusal, Reply},
     spec::Resources,
+    tables::Key,
     trust::Trust,
     units::Millis,
 };
@@ -35,7 +37,7 @@ pub trait Records {
     fn read(&self, key: &[u8]) -> Option<Vec<u8>>;
 
     /// The values under these keys, in the same order. A database finds neighbouring keys faster together than one by one.
-    fn read_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+    fn read_many(&self, keys: &[Key]) -> Vec<Option<Vec<u8>>> {
         keys.iter().map(|key| self.read(key)).collect()
     }
 }
@@ -69,9 +71,6 @@ pub struct Applied {
     /// What the surroundings must act on.
     pub signals: Signals,
 }
-
-/// Records to put, or to delete where there is no value.
-pub type Changes = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 
 /// Two replicas that differ, as `AssertHash` found them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,7 +124,7 @@ impl Ledger {
         assert!(entry.index > self.meta.index, "entries are applied once, in order");
         self.meta.index = entry.index;
         self.meta.clock = self.meta.clock.max(entry.batch.time());
-        let mut transaction = Transaction::new(self, records);
+        let mut transaction = Transaction::new(self, records, entry.batch.bytes());
         let replies = entry.batch.commands().map(|bytes| apply_command(&mut transaction, bytes)).collect();
         transaction.finish(replies)
     }
@@ -175,7 +174,7 @@ impl Ledger {
 
     /// The record of a job or task that runs or is being stopped.
     #[must_use]
-    pub fn running(&self, job: JobId) -> Option<&JobRecord> {
+    pub fn running(&self, job: JobId) -> Option<&Arc<JobRecord>> {
         self.hot.jobs.get(&job)?.stage.record()
     }
 
@@ -331,7 +330,7 @@ impl<'l> NodeView<'l> {
 fn apply_command<R: Records>(transaction: &mut Transaction<'_, R>, bytes: &[u8]) -> Reply {
     match codec::decode_command_of(transaction.hot().defect.command_version(), bytes) {
         Decoded::Command(command) => {
-            let reply = transaction.run(*command, bytes[0]);
+            let reply = transaction.run(command, bytes[0]);
             transaction.note_version(bytes[0], &reply);
             reply
         }

@@ -8,6 +8,7 @@ mod apply;
 pub mod array;
 pub mod audit;
 pub mod batch;
+mod changes;
 pub mod codec;
 pub mod command;
 pub mod defect;
@@ -46,8 +47,9 @@ mod worker;
 
 pub use apply::check::check_stateless;
 pub use batch::{Batch, BatchBuilder, BatchError};
+pub use changes::Changes;
 pub use command::Command;
 pub use defect::Defect;
 pub use event::Event;
-pub use ledger::{Applied, Changes, CorruptRecord, Entry, Ledger, NodeView, Records, Signals, Tables};
+pub use ledger::{Applied, CorruptRecord, Entry, Ledger, NodeView, Records, Signals, Tables};
 pub use reply::{Refusal, Rejection, Reply};

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::ledger::{Changes, Records, Tables};
+use crate::{
+    changes::Changes,
+    ledger::{Records, Tables},
+};
 
 /// All records of one replica, by key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -12,13 +15,23 @@ pub struct MemoryTables {
 
 impl MemoryTables {
     /// Makes the changes of one applied entry.
-    pub fn absorb(&mut self, changes: Changes) {
-        for (key, value) in changes {
+    pub fn absorb(&mut self, changes: &Changes) {
+        for (key, value) in changes.iter() {
             match value {
-                Some(value) => self.records.insert(key, value),
-                None => self.records.remove(&key),
-            };
+                Some(value) => self.put(key, value.to_vec()),
+                None => self.delete(key),
+            }
         }
+    }
+
+    /// Stores one record.
+    pub fn put(&mut self, key: &[u8], value: Vec<u8>) {
+        self.records.insert(key.to_vec(), value);
+    }
+
+    /// Removes one record.
+    pub fn delete(&mut self, key: &[u8]) {
+        self.records.remove(key);
     }
 
     /// How many records there are.

@@ -4,6 +4,8 @@
 
 mod definitions;
 
+use smallvec::SmallVec;
+
 use crate::ids::{Fence, JobId, KeyId, NodeId, Principal, StorageId, TokenId};
 use crate::key::FunctionKey;
 use crate::units::Millis;
@@ -12,6 +14,9 @@ pub use definitions::{
     cluster_events, definition, definition_note, definition_version, delivered_at, delivery, delivery_of,
     of_definition, run, run_plan,
 };
+
+/// The key of a record. Up to 32 bytes need no allocation, which is enough for the keys of jobs and requests.
+pub type Key = SmallVec<[u8; 32]>;
 
 /// The first byte of every key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -130,8 +135,8 @@ impl Table {
         [self as u8]
     }
 
-    fn key(self, parts: &[&[u8]]) -> Vec<u8> {
-        let mut key = Vec::with_capacity(1 + parts.iter().map(|part| part.len()).sum::<usize>());
+    fn key(self, parts: &[&[u8]]) -> Key {
+        let mut key = Key::new();
         key.push(self as u8);
         parts.iter().for_each(|part| key.extend_from_slice(part));
         key
@@ -139,17 +144,17 @@ impl Table {
 }
 
 /// Key of a live job.
-pub fn live(job: JobId) -> Vec<u8> {
+pub fn live(job: JobId) -> Key {
     Table::Live.key(&[&job.0.to_be_bytes()])
 }
 
 /// Key of an ended job.
-pub fn ended(job: JobId) -> Vec<u8> {
+pub fn ended(job: JobId) -> Key {
     Table::Ended.key(&[&job.0.to_be_bytes()])
 }
 
 /// Key of an ended job in the order of ends.
-pub fn ended_at(at: Millis, job: JobId) -> Vec<u8> {
+pub fn ended_at(at: Millis, job: JobId) -> Key {
     Table::EndedAt.key(&[&at.0.to_be_bytes(), &job.0.to_be_bytes()])
 }
 
@@ -161,7 +166,7 @@ pub fn job_of_ended_at(key: &[u8]) -> Option<(Millis, JobId)> {
 }
 
 /// Key of a job's specification, in the order of the text form of the job's id: 10 bytes random part, 6 bytes time.
-pub fn spec(job: JobId) -> Vec<u8> {
+pub fn spec(job: JobId) -> Key {
     Table::Specs.key(&[&job.random().to_be_bytes()[6..], &job.time_ms().to_be_bytes()[2..]])
 }
 
@@ -177,27 +182,27 @@ pub fn job_of_spec(key: &[u8]) -> Option<JobId> {
 }
 
 /// Key of the recorded output of one attempt.
-pub fn tails(job: JobId, fence: Fence) -> Vec<u8> {
+pub fn tails(job: JobId, fence: Fence) -> Key {
     Table::Tails.key(&[&job.0.to_be_bytes(), &fence.0.to_be_bytes()])
 }
 
 /// Key of a node.
-pub fn node(node: NodeId) -> Vec<u8> {
+pub fn node(node: NodeId) -> Key {
     Table::Nodes.key(&[&node.0.to_be_bytes()])
 }
 
 /// Key of a node that left.
-pub fn departed(node: NodeId) -> Vec<u8> {
+pub fn departed(node: NodeId) -> Key {
     Table::Departed.key(&[&node.0.to_be_bytes()])
 }
 
 /// Key of a storage.
-pub fn storage(storage: StorageId) -> Vec<u8> {
+pub fn storage(storage: StorageId) -> Key {
     Table::Storages.key(&[&storage.0.to_be_bytes()])
 }
 
 /// Key of a remembered request.
-pub fn request(request: JobId) -> Vec<u8> {
+pub fn request(request: JobId) -> Key {
     Table::Requests.key(&[&request.0.to_be_bytes()])
 }
 
@@ -208,27 +213,27 @@ pub fn request_of(key: &[u8]) -> Option<JobId> {
 }
 
 /// Key of an idempotency key's digest.
-pub fn idempotency_key(digest: &[u8; 16]) -> Vec<u8> {
+pub fn idempotency_key(digest: &[u8; 16]) -> Key {
     Table::Keys.key(&[digest])
 }
 
 /// Key of an array's record.
-pub fn array(array: JobId) -> Vec<u8> {
+pub fn array(array: JobId) -> Key {
     Table::Arrays.key(&[&array.0.to_be_bytes()])
 }
 
 /// Key of the progress of an array that has not ended.
-pub fn live_array(array: JobId) -> Vec<u8> {
+pub fn live_array(array: JobId) -> Key {
     Table::LiveArrays.key(&[&array.0.to_be_bytes()])
 }
 
 /// Key of the progress of an array that has ended.
-pub fn ended_array(array: JobId) -> Vec<u8> {
+pub fn ended_array(array: JobId) -> Key {
     Table::EndedArrays.key(&[&array.0.to_be_bytes()])
 }
 
 /// Key of an ended array in the order of ends.
-pub fn array_ended_at(at: Millis, array: JobId) -> Vec<u8> {
+pub fn array_ended_at(at: Millis, array: JobId) -> Key {
     Table::ArrayEndedAt.key(&[&at.0.to_be_bytes(), &array.0.to_be_bytes()])
 }
 
@@ -240,7 +245,7 @@ pub fn array_of_ended_at(key: &[u8]) -> Option<(Millis, JobId)> {
 }
 
 /// Key of a task that has not ended.
-pub fn live_task(task: JobId) -> Vec<u8> {
+pub fn live_task(task: JobId) -> Key {
     Table::LiveTasks.key(&[&task.0.to_be_bytes()])
 }
 
@@ -251,82 +256,82 @@ pub fn task_of_live(key: &[u8]) -> Option<JobId> {
 }
 
 /// Key of a task that has ended.
-pub fn ended_task(task: JobId) -> Vec<u8> {
+pub fn ended_task(task: JobId) -> Key {
     Table::EndedTasks.key(&[&task.0.to_be_bytes()])
 }
 
 /// Key of one page of an array's holes.
-pub fn holes(array: JobId, page: u32) -> Vec<u8> {
+pub fn holes(array: JobId, page: u32) -> Key {
     Table::Holes.key(&[&array.0.to_be_bytes(), &page.to_be_bytes()])
 }
 
 /// Key of one page of an array's tasks that did not succeed.
-pub fn unsucceeded(array: JobId, page: u32) -> Vec<u8> {
+pub fn unsucceeded(array: JobId, page: u32) -> Key {
     Table::Unsucceeded.key(&[&array.0.to_be_bytes(), &page.to_be_bytes()])
 }
 
 /// Key of one block of items.
-pub fn items(array: JobId, block: u32) -> Vec<u8> {
+pub fn items(array: JobId, block: u32) -> Key {
     Table::Items.key(&[&array.0.to_be_bytes(), &block.to_be_bytes()])
 }
 
 /// Key of an upload.
-pub fn upload(array: JobId) -> Vec<u8> {
+pub fn upload(array: JobId) -> Key {
     Table::Uploads.key(&[&array.0.to_be_bytes()])
 }
 
 /// Key of a paused queue.
-pub fn queue(name: &str) -> Vec<u8> {
+pub fn queue(name: &str) -> Key {
     Table::Queues.key(&[name.as_bytes()])
 }
 
 /// Key of a revocation.
-pub fn revocation(key: KeyId) -> Vec<u8> {
+pub fn revocation(key: KeyId) -> Key {
     Table::Revocations.key(&[&key.0])
 }
 
 /// Key of a secret.
-pub fn secret(name: &str) -> Vec<u8> {
+pub fn secret(name: &str) -> Key {
     Table::Secrets.key(&[name.as_bytes()])
 }
 
 /// Key of a token.
-pub fn token(token: TokenId) -> Vec<u8> {
+pub fn token(token: TokenId) -> Key {
     Table::Tokens.key(&[&token.0])
 }
 
 /// Key of a principal without a token.
-pub fn principal(principal: Principal) -> Vec<u8> {
+pub fn principal(principal: Principal) -> Key {
     Table::Principals.key(&[&principal.0])
 }
 
 /// Key of the head of a list of steps.
-pub fn step_list(list: JobId) -> Vec<u8> {
+pub fn step_list(list: JobId) -> Key {
     Table::StepLists.key(&[&list.0.to_be_bytes()])
 }
 
 /// The prefix of the keys of all steps in a list.
-pub fn steps(list: JobId) -> Vec<u8> {
+pub fn steps(list: JobId) -> Key {
     Table::Steps.key(&[&list.0.to_be_bytes()])
 }
 
 /// Key of a step in a list.
-pub fn step(list: JobId, number: u32) -> Vec<u8> {
+pub fn step(list: JobId, number: u32) -> Key {
     Table::Steps.key(&[&list.0.to_be_bytes(), &number.to_be_bytes()])
 }
 
 /// Key of the number of a step.
-pub fn step_number(list: JobId, digest: &[u8; 16]) -> Vec<u8> {
+pub fn step_number(list: JobId, digest: &[u8; 16]) -> Key {
     Table::StepNumbers.key(&[&list.0.to_be_bytes(), digest])
 }
 
 /// Key of the limits of a queue.
-pub fn queue_limits(name: &str) -> Vec<u8> {
+pub fn queue_limits(name: &str) -> Key {
     Table::QueueLimits.key(&[name.as_bytes()])
 }
 
 /// Key of what is kept of a function for one key. None of the three names has a control character.
-pub fn function_key(name: FunctionKey<'_>) -> Vec<u8> {
+pub fn function_key(name: FunctionKey<'_>) -> Key {
     keyed(Table::FunctionKeys, name, &[])
 }
 
@@ -338,12 +343,12 @@ pub fn function_key_of(key: &[u8]) -> Option<FunctionKey<'_>> {
 }
 
 /// Key of a call of a function with a key.
-pub fn keyed_call(name: FunctionKey<'_>, job: JobId) -> Vec<u8> {
+pub fn keyed_call(name: FunctionKey<'_>, job: JobId) -> Key {
     keyed(Table::KeyedCalls, name, &job.0.to_be_bytes())
 }
 
 /// The prefix of the keys of all calls with a key.
-pub fn keyed_calls(name: FunctionKey<'_>) -> Vec<u8> {
+pub fn keyed_calls(name: FunctionKey<'_>) -> Key {
     keyed(Table::KeyedCalls, name, &[])
 }
 
@@ -353,31 +358,31 @@ pub fn job_of_keyed_call(key: &[u8]) -> Option<JobId> {
 }
 
 /// Key of one version of a state.
-pub fn state(name: FunctionKey<'_>, version: u64) -> Vec<u8> {
+pub fn state(name: FunctionKey<'_>, version: u64) -> Key {
     keyed(Table::States, name, &version.to_be_bytes())
 }
 
-fn keyed(table: Table, name: FunctionKey<'_>, rest: &[u8]) -> Vec<u8> {
+fn keyed(table: Table, name: FunctionKey<'_>, rest: &[u8]) -> Key {
     let FunctionKey { queue, function, key } = name;
     table.key(&[queue.as_bytes(), &[0], function.as_bytes(), &[0], key.as_bytes(), &[0], rest])
 }
 
 /// Key of the pending notification of a job.
-pub fn notification(job: JobId) -> Vec<u8> {
+pub fn notification(job: JobId) -> Key {
     Table::Notifications.key(&[&job.0.to_be_bytes()])
 }
 
 /// Key of the tries of a notification that was delivered or abandoned.
-pub fn notification_tries(job: JobId) -> Vec<u8> {
+pub fn notification_tries(job: JobId) -> Key {
     Table::NotificationTries.key(&[&job.0.to_be_bytes()])
 }
 
 /// Key of a page of events.
-pub fn event_page(first: u64) -> Vec<u8> {
+pub fn event_page(first: u64) -> Key {
     Table::Events.key(&[&first.to_be_bytes()])
 }
 
 /// Key of a row of the audit log.
-pub fn audit_row(sequence: u64) -> Vec<u8> {
+pub fn audit_row(sequence: u64) -> Key {
     Table::Audit.key(&[&sequence.to_be_bytes()])
 }

@@ -254,25 +254,17 @@ impl Committed {
     fn read(payload: &[u8], applied: &Applied) -> Self {
         let batch = Batch::parse(payload).expect("a proposer seals whole batches");
         let commands = batch.commands().map(|bytes| match codec::decode_command(bytes) {
-            Decoded::Command(command) => *command,
+            Decoded::Command(command) => command,
             other => panic!("a proposer encodes commands: {other:?}"),
         });
         let done: Vec<(Command, Reply)> = commands.zip(applied.replies.iter().cloned()).collect();
-        let stored = |table: Table| {
-            let in_table = move |key: &[u8]| key.starts_with(&table.prefix());
-            applied.changes.iter().filter(move |(key, _)| in_table(key)).filter_map(|(_, value)| value.as_deref())
-        };
+        let keyed = |table: Table| applied.changes.of_table(table).filter_map(|(key, value)| Some((key, value?)));
+        let stored = |table: Table| keyed(table).map(|(_, value)| value);
         let page = stored(Table::Events).map(read).next();
         let jobs = stored(Table::Live).chain(stored(Table::Ended)).map(read).collect();
         let nodes = stored(Table::Nodes).map(read).collect();
         let states = stored(Table::States).map(read).collect();
         let ended_arrays = stored(Table::EndedArrays).map(read).collect();
-        let keyed = |table: Table| {
-            applied
-                .changes
-                .iter()
-                .filter_map(move |(key, value)| key.starts_with(&table.prefix()).then_some((key, value.as_deref()?)))
-        };
         let id = |key: &[u8]| tables::job_of_spec(key).expect("the key has an id");
         let specs = keyed(Table::Specs).map(|(key, value)| (id(key), read(value))).collect();
         let name = |key: &[u8]| key[1..].iter().take_while(|byte| **byte != 0).map(|byte| char::from(*byte)).collect();

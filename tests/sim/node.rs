@@ -106,7 +106,7 @@ impl World {
         self.trace.mix(u64::from_le_bytes(*applied.hash.0.first_chunk().expect("a hash has 32 bytes")));
         self.tell(&Fact::Applied { site, index, payload: &payload, applied: &applied });
         let node = self.machines[site.0].node.as_mut().expect("it just applied");
-        node.replica.tables.absorb(applied.changes);
+        node.replica.tables.absorb(&applied.changes);
         for (claim, reply) in tickets.into_iter().zip(applied.replies) {
             if let Some(claim) = claim.filter(|claim| claim.site == site && claim.life == life) {
                 self.outcome_is(site, claim.ticket, reply);

@@ -112,7 +112,7 @@ impl PlaceOf for JobRecord {
 
 /// A step that failed before the last failed attempt is to run again.
 fn known(tables: &impl Records, requester: &JobRecord, number: u32) -> Known {
-    let read = |key: Vec<u8>| tables.read(&key);
+    let read = |key: tables::Key| tables.read(&key);
     let step = read(tables::step(requester.step_list(), number)).and_then(|bytes| decode::<Stored<StepRecord>>(&bytes));
     let Some(Stored::V1(step)) = step else { return Known::Unknown };
     let failed_attempts = requester.extras.as_ref().map_or(0, |steps| steps.failed_attempts);

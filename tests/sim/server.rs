@@ -25,7 +25,7 @@ use super::{
 
 /// Whether a job, array or task is there.
 pub(super) fn exists(tables: &MemoryTables, job: JobId) -> bool {
-    let stored = |key: Vec<u8>| tables.read(&key).is_some();
+    let stored = |key: tables::Key| tables.read(&key).is_some();
     match job.is_plain() {
         true => stored(tables::ended(job)) || stored(tables::live(job)),
         false if job.is_array() => stored(tables::array(job)),

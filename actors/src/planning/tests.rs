@@ -47,7 +47,7 @@ impl World {
         let batch = Batch::parse(&payload).unwrap();
         let entry = Entry { index: self.ledger.meta().index + 1, batch };
         let mut applied = self.ledger.apply(&entry, &self.tables);
-        self.tables.absorb(applied.changes);
+        self.tables.absorb(&applied.changes);
         applied.replies.remove(0)
     }
 

@@ -270,7 +270,7 @@ impl Leading {
         let Some(view) = replica.view(as_of).await else { return };
         let running = inspect(&*replica, |ledger| {
             let job = |(_, dispatched): &(_, Dispatched)| {
-                let record = ledger.running(dispatched.started()?)?.clone();
+                let record = Arc::clone(ledger.running(dispatched.started()?)?);
                 let is_rated = ledger.queue_rate(&record.queue).is_some();
                 Some(orders::Running { record, is_rated })
             };

@@ -1,5 +1,7 @@
 //! Orders made whole: what dispatch decided, with what an executor needs, read from the ledger's records.
 
+use std::sync::Arc;
+
 use jiff::Timestamp;
 use quorla_ledger::{
     array, codec,
@@ -23,7 +25,7 @@ const ARRAY_INDEX: &str = "QUORLA_ARRAY_INDEX";
 
 /// A job that runs, and whether its queue has a rate.
 pub(super) struct Running {
-    pub(super) record: JobRecord,
+    pub(super) record: Arc<JobRecord>,
     pub(super) is_rated: bool,
 }
 
@@ -59,8 +61,8 @@ fn start(order: Order, Running { record: job, is_rated }: Running, records: &dyn
     if let Some(tty) = work.tty.as_ref().filter(|tty| job.attempts_made > 1 && !tty.resume.is_empty()) {
         work.command.clone_from(&tty.resume);
     }
-    if let Some(extras) = job.extras.filter(|_| job.attempts.last().is_some_and(|attempt| attempt.resumes)) {
-        work.awaited = extras.awaited;
+    if let Some(extras) = job.extras.as_ref().filter(|_| job.attempts.last().is_some_and(|attempt| attempt.resumes)) {
+        work.awaited.clone_from(&extras.awaited);
     }
     log(order.job, order.fence);
     Some(Start { order, number: job.attempts_made, deadline, work })

@@ -278,7 +278,7 @@ impl Shared {
         let payload = builder.seal(self.now());
         let entry = Entry { index: ledger.meta().index + 1, batch: Batch::parse(&payload).unwrap() };
         let mut applied = ledger.apply(&entry, tables);
-        tables.absorb(applied.changes);
+        tables.absorb(&applied.changes);
         self.applied.send_replace(entry.index);
         applied.replies.remove(0)
     }

@@ -32,19 +32,16 @@ pub(crate) enum RecordError {
 
 /// Appends the record of `entry` to `bytes`.
 pub(crate) fn encode_record(entry: &Entry, bytes: &mut Vec<u8>) -> Result<(), CodecError> {
-    let kind = match &entry.payload {
-        EntryPayload::Blank => BLANK,
-        EntryPayload::Normal(_) => NORMAL,
-        EntryPayload::Membership(_) => MEMBERSHIP,
+    let (kind, payload): (u8, &[u8]) = match &entry.payload {
+        EntryPayload::Blank => (BLANK, &[]),
+        EntryPayload::Normal(payload) => (NORMAL, &payload.0),
+        EntryPayload::Membership(membership) => (MEMBERSHIP, &codec::encode(membership)?),
     };
+    bytes.reserve(HEADER_BYTES + payload.len());
     bytes.extend_from_slice(&[VERSION, kind]);
     bytes.extend_from_slice(&entry.log_id.leader_id.term.to_le_bytes());
     bytes.extend_from_slice(&entry.log_id.leader_id.node_id.to_le_bytes());
-    match &entry.payload {
-        EntryPayload::Blank => {}
-        EntryPayload::Normal(payload) => bytes.extend_from_slice(&payload.0),
-        EntryPayload::Membership(membership) => bytes.extend_from_slice(&codec::encode(membership)?),
-    }
+    bytes.extend_from_slice(payload);
     Ok(())
 }
 

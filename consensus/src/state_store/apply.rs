@@ -10,13 +10,12 @@ use std::sync::Arc;
 use openraft::EntryPayload;
 use openraft::storage::ApplyResponder;
 use quorla_ledger::batch::{Batch, BatchError};
-use quorla_ledger::ledger::{Changes, Divergence};
-use quorla_ledger::{Applied as LedgerApplied, Entry as LedgerEntry};
+use quorla_ledger::ledger::Divergence;
+use quorla_ledger::{Applied as LedgerApplied, Changes, Entry as LedgerEntry};
 use rocksdb::WriteBatch;
 use tokio::time::Instant;
 
 use super::database::Applied;
-use super::recent::changed_bytes;
 use super::written::WrittenRecords;
 use super::{Hot, Shared, StateDb};
 use crate::codec;
@@ -70,7 +69,7 @@ impl Shared {
             EntryPayload::Normal(payload) => self.apply_batch(entry.log_id.index, &payload, &mut hot)?,
         };
         hot.applied = Some(entry.log_id);
-        let applied = Applied { log_id: hot.applied, membership: hot.membership.clone() };
+        let applied = Applied { log_id: hot.applied, membership: &hot.membership };
         done.batch.put(keys::applied(self.options.group), codec::encode(&applied)?);
         Ok((done, Arc::clone(&hot.database)))
     }
@@ -81,10 +80,10 @@ impl Shared {
         self.heed_signals(index, &applied)?;
         hot.newest_requests.note(&applied.changes);
         hot.database.first_keys.note(index, &applied.changes);
-        let bytes = changed_bytes(&applied.changes) + applied.changes.len() * RECORD_BYTES_MORE;
+        let bytes = applied.changes.bytes() + applied.changes.iter().len() * RECORD_BYTES_MORE;
         let mut batch = WriteBatch::with_capacity_bytes(bytes);
         let mut whole = Vec::new();
-        for (key, value) in &applied.changes {
+        for (key, value) in applied.changes.iter() {
             keys::write_state(&mut whole, self.options.group, key);
             match value {
                 Some(value) => batch.put(&whole, value),

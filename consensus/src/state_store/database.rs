@@ -141,11 +141,11 @@ pub(crate) struct CurrentState {
     pub(crate) installed: Option<LogId>,
 }
 
-/// What every batch carries beside the ledger's changes (R4).
+/// What every batch carries beside the ledger's changes (R4). `M` is a reference when writing, to avoid a clone.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Applied {
+pub(crate) struct Applied<M = StoredMembership> {
     pub(crate) log_id: Option<LogId>,
-    pub(crate) membership: StoredMembership,
+    pub(crate) membership: M,
 }
 
 /// One generation, open.

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use quorla_ledger::ledger::Changes;
+use quorla_ledger::Changes;
 use quorla_ledger::tables::Table;
 
 /// A lower bound of the stored keys, for each table that was asked for. Scans raise it, and writes lower it.
@@ -54,20 +54,17 @@ impl FirstKeys {
         }
     }
 
-    /// Notes the sorted changes of an entry, before they are written.
+    /// Notes the changes of an entry, before they are written.
     pub(super) fn note(&self, index: u64, changes: &Changes) {
         let mut bounds = self.lock();
         bounds.index = index;
         for (table, bound) in &mut bounds.tables {
-            let prefix = table.prefix();
-            let from = &changes[changes.partition_point(|(key, _)| key[..] < prefix[..])..];
-            let mut of_table = from.iter().take_while(|(key, _)| key.starts_with(&prefix));
-            let Some((put, _)) = of_table.find(|(_, value)| value.is_some()) else { continue };
-            if *put < bound.key {
-                bound.key.clone_from(put);
+            let Some((put, _)) = changes.of_table(*table).find(|(_, value)| value.is_some()) else { continue };
+            if put < bound.key.as_slice() {
+                put.clone_into(&mut bound.key);
             }
-            if bound.smallest_put.as_ref().is_none_or(|smallest| put < smallest) {
-                bound.smallest_put = Some(put.clone());
+            if bound.smallest_put.as_deref().is_none_or(|smallest| put < smallest) {
+                bound.smallest_put = Some(put.to_vec());
             }
         }
     }
@@ -89,7 +86,7 @@ mod tests {
     fn a_scan_begins_behind_the_deleted_records() {
         let first = FirstKeys::default();
         assert_eq!(first.start(TABLE), b"Q");
-        first.note(1, &vec![(b"Q1".to_vec(), None), (b"Q9".to_vec(), Some(Vec::new()))]);
+        first.note(1, &Changes::from_iter([(b"Q1", None), (b"Q9", Some(b""))]));
         first.raise(TABLE, 1, b"Q5".to_vec());
         assert_eq!(first.start(TABLE), b"Q5");
     }
@@ -113,7 +110,7 @@ mod tests {
                     let deleted = if step[0] % 3 == 1 { stored.pop_first() } else { None };
                     let change = deleted.map_or((vec![b'Q', step[1]], Some(Vec::new())), |key| (key, None));
                     stored.extend(change.1.is_some().then(|| change.0.clone()));
-                    first.note(index as u64, &vec![change]);
+                    first.note(index as u64, &Changes::from_iter([change]));
                     views.push(stored.clone());
                 }
                 assert!(stored.first().is_none_or(|key| first.start(TABLE) <= *key), "seed {seed}");

@@ -5,8 +5,8 @@
 
 use std::ops::ControlFlow;
 
+use quorla_ledger::Changes;
 use quorla_ledger::ids::RequestId;
-use quorla_ledger::ledger::Changes;
 use quorla_ledger::tables::{self, Table};
 use rocksdb::{DB, Direction};
 
@@ -36,12 +36,13 @@ impl NewestRequests {
         Ok(Self { bound, above: Vec::new() })
     }
 
-    /// Notes the keys of an entry's changes, which are sorted.
+    /// Notes the keys of an entry's changes.
     pub(super) fn note(&mut self, changes: &Changes) {
-        let end = changes.partition_point(|(key, _)| key[..1] <= REQUESTS[..]);
-        let newest_first = changes[..end].iter().rev().map_while(|(key, _)| tables::request_of(key));
-        for id in newest_first.take_while(|id| Some(*id) > self.bound) {
-            self.above.push(id);
+        let known = self.above.len();
+        let newest_first = changes.of_table(Table::Requests).rev().filter_map(|(key, _)| tables::request_of(key));
+        self.above.extend(newest_first.take_while(|id| Some(*id) > self.bound));
+        if self.above.len() == known {
+            return;
         }
         self.above.sort();
         if let Some(last_dropped) = self.above.len().checked_sub(IDS_MAX + 1) {
@@ -77,7 +78,7 @@ mod tests {
         let known = |newest: &NewestRequests| [b"A9", b"Q3", b"Q5", b"Q6", b"Z9"].map(|id| newest.may_have(&key(id)));
         assert_eq!(known(&newest), [true, true, false, false, true]);
         for changed in [[b"L7", b"Q4", b"Q5", b"R8"], [b"L7", b"Q1", b"R8", b"S1"], [b"L7", b"M1", b"R8", b"S1"]] {
-            newest.note(&changed.map(|id| (key(id), Some(Vec::new()))).into());
+            newest.note(&changed.iter().map(|id| (key(id), Some(Vec::new()))).collect());
             assert_eq!(known(&newest), [true, true, true, false, true]);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorla_ledger::ledger::Changes;
+use quorla_ledger::Changes;
 
 /// Entries whose changes are kept: those that are applied while who was woken by one of them comes to look.
 const ENTRIES: usize = 4;
@@ -23,7 +23,7 @@ impl Recent {
     /// One more entry was written. Gives what has no place any more, to be let go where nobody waits for it.
     #[must_use]
     pub(super) fn push(&mut self, index: u64, changes: Changes) -> Self {
-        if changed_bytes(&changes) > BYTES_MAX {
+        if changes.bytes() > BYTES_MAX {
             return std::mem::take(self);
         }
         let mut former = Self::default();
@@ -40,16 +40,8 @@ impl Recent {
 
     /// What was written last under this key, where one of these entries did: a value, or that there is none any more.
     pub(super) fn find(&self, key: &[u8]) -> Option<Option<&[u8]>> {
-        self.entries.iter().flatten().find_map(|changes| {
-            let place = changes.binary_search_by(|(changed, _)| changed.as_slice().cmp(key)).ok()?;
-            Some(changes[place].1.as_deref())
-        })
+        self.entries.iter().flatten().find_map(|changes| changes.find(key))
     }
-}
-
-/// The bytes of all keys and values.
-pub(super) fn changed_bytes(changes: &Changes) -> usize {
-    changes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len)).sum()
 }
 
 #[cfg(test)]
@@ -57,7 +49,7 @@ mod tests {
     use super::{BYTES_MAX, Changes, ENTRIES, Recent};
 
     fn put(key: &[u8], value: &[u8]) -> Changes {
-        vec![(key.to_vec(), Some(value.to_vec()))]
+        Changes::from_iter([(key, Some(value))])
     }
 
     #[test]
@@ -66,12 +58,12 @@ mod tests {
         let _ = recent.push(1, put(b"a", b"1"));
         let _ = recent.push(2, put(b"a", b"2"));
         assert_eq!(recent.find(b"a"), Some(Some(b"2".as_slice())));
-        let _ = recent.push(3, vec![(b"a".to_vec(), None), (b"b".to_vec(), Some(b"3".to_vec()))]);
+        let _ = recent.push(3, Changes::from_iter([(b"a", None), (b"b", Some(b"3"))]));
         assert_eq!(
             (recent.find(b"a"), recent.find(b"b"), recent.find(b"c")),
             (Some(None), Some(Some(b"3".as_slice())), None)
         );
-        (4..).take(ENTRIES).for_each(|index| drop(recent.push(index, Changes::new())));
+        (4..).take(ENTRIES).for_each(|index| drop(recent.push(index, Changes::default())));
         assert_eq!(recent.find(b"a"), None);
     }
 

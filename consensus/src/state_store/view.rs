@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use quorla_ledger::ledger::Changes;
+use quorla_ledger::Changes;
 use quorla_ledger::tables::Table;
 use quorla_ledger::{Records, Tables};
 use rocksdb::Direction;

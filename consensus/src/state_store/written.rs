@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::ops::ControlFlow;
 
 use quorla_ledger::Records;
+use quorla_ledger::tables::Key;
 use rocksdb::{DB, Direction};
 
 use super::newest_requests::NewestRequests;
@@ -34,7 +35,7 @@ impl<'a> WrittenRecords<'a> {
 
     /// The values of the first keys, as long as they are stored one right after the other, as those of retention are. Empty for
     /// fewer than [`WALKED_KEYS_MIN`] keys.
-    fn read_adjacent(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+    fn read_adjacent(&self, keys: &[Key]) -> Vec<Option<Vec<u8>>> {
         let mut values = Vec::with_capacity(keys.len());
         if keys.len() < WALKED_KEYS_MIN {
             return values;
@@ -43,7 +44,7 @@ impl<'a> WrittenRecords<'a> {
         let span = Span::of(&[]).from(&keys[0]).below(Some(&keys[keys.len() - 1]));
         let Some(options) = span.options(self.group) else { return values };
         let walked = walk(self.rocks.raw_iterator_opt(options), Direction::Forward, |key, value| {
-            if key != keys[values.len()] {
+            if *key != *keys[values.len()] {
                 return ControlFlow::Break(());
             }
             values.push(Some(value.to_vec()));
@@ -66,7 +67,7 @@ impl Records for WrittenRecords<'_> {
         self.unless_failed(self.rocks.get(keys::state(self.group, key)))?
     }
 
-    fn read_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+    fn read_many(&self, keys: &[Key]) -> Vec<Option<Vec<u8>>> {
         let mut values = self.read_adjacent(keys);
         let others = self.rocks.multi_get(keys[values.len()..].iter().map(|key| keys::state(self.group, key)));
         values.extend(others.into_iter().map(|value| self.unless_failed(value)?));
@@ -83,7 +84,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let rocks = DB::open_default(directory.path()).unwrap();
         let group = GroupId(0);
-        let key = |number: u8| vec![b'F', number];
+        let key = |number: u8| Key::from_slice(&[b'F', number]);
         let stored = (10..=250).filter(|number| *number != 200);
         stored.for_each(|number| rocks.put(keys::state(group, &key(number)), [number]).unwrap());
         let newest = NewestRequests::default();

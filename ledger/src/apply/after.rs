@@ -71,7 +71,7 @@ impl<R: Records> Transaction<'_, R> {
                 record.state = JobState::Blocked { since: now };
             }
         }
-        self.save_job(&record);
+        self.save_job(record);
         None
     }
 

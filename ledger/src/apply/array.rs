@@ -160,7 +160,7 @@ impl<R: Records> Transaction<'_, R> {
         let (request, digest) = (new.request, new.digest);
         let record = new.record(order, now, first_event);
         self.put(tables::array(id), &record);
-        self.put_bytes(tables::spec(id), bytes);
+        self.put_bytes(tables::spec(id), &bytes);
         self.hot_mut().put_array(record, progress);
         self.open_array(id, after, not_before_ms);
         let reply = Reply::Submitted { job: id };

@@ -3,13 +3,11 @@
 use crate::{
     apply::{Outcome, transaction::Transaction},
     array::{ArrayProgress, ArrayRecord, ArrayState, Closed, Kept},
-    codec,
     event::Event,
     ids::JobId,
     ledger::Records,
     limits::TASKS_STOPPED_MAX,
     outcome::{Deadline, StopCause},
-    record::Stored,
     reply::{Refusal, Reply},
     tables,
     units::Millis,
@@ -69,8 +67,7 @@ impl<R: Records> Transaction<'_, R> {
             if array.progress.counts.live() == 0 {
                 self.end_array(id);
             } else {
-                let bytes = codec::encode(&Stored::V1(&array.progress));
-                self.put_bytes(tables::live_array(id), bytes);
+                self.put_progress(id);
             }
         }
     }

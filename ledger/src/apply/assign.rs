@@ -75,16 +75,19 @@ impl<R: Records> Transaction<'_, R> {
         record.attempts.push(AttemptRecord { number, placed, course, progress, resumes });
         self.forget_first_attempt(&mut record);
         record.state = JobState::Running(placed);
-        self.save_job(&record);
-        self.happen(Event::AttemptAssigned { job: record.id, fence, node });
-        if self.hot().queues.is_held(&record.queue) {
+        let job = record.id;
+        self.save_job(record);
+        self.happen(Event::AttemptAssigned { job, fence, node });
+        let queue = self.hot().queue_of(job).expect("a job that has just started is live");
+        if self.hot().queues.is_held(queue) {
             // It has reached its limit.
-            self.release_reservations_of(&record.queue);
+            let queue = queue.to_owned();
+            self.release_reservations_of(&queue);
         }
-        if let Some(job) = overtaken {
-            self.overtake(job);
+        if let Some(overtaken) = overtaken {
+            self.overtake(overtaken);
         }
-        Assigned { job: record.id, node, fence }
+        Assigned { job, node, fence }
     }
 
     /// Whether an attempt has ended for its job to wait, and the place that has its output is still there.
@@ -153,7 +156,7 @@ impl<R: Records> Transaction<'_, R> {
             self.happen(Event::NodeReserved { job, node });
         }
         if counted || record.reserved.is_some() {
-            self.save_job(&record);
+            self.save_job(record);
         }
     }
 }

@@ -142,7 +142,7 @@ impl<R: Records> Transaction<'_, R> {
         if stopped.is_none() && is_lost && self.hot().defect.is(Defect::KeyPassesOnLoss) {
             record.set_turn(false);
         }
-        self.save_job(&record);
+        self.save_job(record);
     }
 
     fn keep_tails(&mut self, record: &mut JobRecord, fence: Fence, tails: Tails) {
@@ -155,7 +155,7 @@ impl<R: Records> Transaction<'_, R> {
         record.kept_bytes.0 += len(&bytes).0;
         self.meta().live_bytes.0 += len(&bytes).0;
         self.count_tails(record.id, len(&bytes));
-        self.put_bytes(tables::tails(record.id, fence), bytes);
+        self.put_bytes(tables::tails(record.id, fence), &bytes);
     }
 }
 

@@ -15,7 +15,7 @@ use crate::{
     limits::{AUDIT_TEXT_BYTES_MAX, EXPIRED_RECORDS_MAX},
     principal::PrincipalRecord,
     reply::{Refusal, Reply},
-    tables::{self, AUDIT_HEAD},
+    tables::{self, AUDIT_HEAD, Key},
     token::TokenLimits,
 };
 
@@ -33,7 +33,7 @@ impl<R: Records> Transaction<'_, R> {
         match command {
             AuditCommand::Start { .. } => {
                 if !self.exists(&AUDIT_HEAD) {
-                    self.put(AUDIT_HEAD.to_vec(), AuditHead::default());
+                    self.put(Key::from_slice(&AUDIT_HEAD), AuditHead::default());
                 }
                 Ok(Reply::Recorded)
             }
@@ -75,7 +75,7 @@ impl<R: Records> Transaction<'_, R> {
         row.hash = audit::hash(&head.newest.hash, &row);
         head.bytes.0 += self.put(tables::audit_row(row.sequence), &row).0;
         head.newest = AuditLink { sequence: row.sequence, hash: row.hash };
-        self.put(AUDIT_HEAD.to_vec(), head);
+        self.put(Key::from_slice(&AUDIT_HEAD), head);
     }
 
     fn expire_audit(&mut self, last: u64) -> Outcome {
@@ -90,7 +90,7 @@ impl<R: Records> Transaction<'_, R> {
             self.delete(key);
         }
         head.anchor = AuditLink { sequence: last, hash: row.hash };
-        self.put(AUDIT_HEAD.to_vec(), head);
+        self.put(Key::from_slice(&AUDIT_HEAD), head);
         Ok(Reply::Expired { records: u32::try_from(rows).expect("bounded above") })
     }
 }

@@ -40,7 +40,7 @@ impl<R: Records> Transaction<'_, R> {
         for job in &jobs {
             let own = self.own_request(request.principal, seed, JobId::from_parts);
             let spec = job.with_ids(&ids);
-            let new = NewJob::new(&own.request, own.digest, &spec, own.seed);
+            let new = NewJob::new(&own.request, own.digest, spec, own.seed);
             self.accept(new, Placement::ByPlanner).expect("there is room for all");
             ids.push(own.request.id);
         }

@@ -30,7 +30,7 @@ pub(crate) struct NewJob<'a> {
     /// Whose job it is: a step's is its requester's.
     pub(crate) submitter: Principal,
     pub(crate) digest: request::Digest,
-    pub(crate) spec: &'a JobSpec,
+    pub(crate) spec: JobSpec,
     /// The specification as it is stored.
     pub(crate) bytes: Vec<u8>,
     pub(crate) seed: u64,
@@ -49,8 +49,8 @@ pub(crate) enum Placement {
 
 impl<'a> NewJob<'a> {
     /// A job of the principal that asks, which repeats no other and is no step.
-    pub(crate) fn new(request: &'a Request, digest: request::Digest, spec: &'a JobSpec, seed: u64) -> Self {
-        let bytes = codec::encode(&Stored::V1(spec));
+    pub(crate) fn new(request: &'a Request, digest: request::Digest, spec: JobSpec, seed: u64) -> Self {
+        let bytes = codec::encode(&Stored::V1(&spec));
         Self { request, submitter: request.principal, digest, spec, bytes, seed, retry_of: None, extras: None }
     }
 }
@@ -69,7 +69,7 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         self.check_after(&spec)?;
-        let (request, spec, submitter) = (&request, &spec, request.principal);
+        let (request, submitter) = (&request, request.principal);
         self.accept(
             NewJob { request, submitter, digest, spec, bytes, seed, retry_of: None, extras: None },
             Placement::AtOnce,
@@ -120,47 +120,34 @@ impl<R: Records> Transaction<'_, R> {
             }
             _ => record.end_waiting(cause, since),
         }
-        self.save_job(&record);
+        self.save_job(record);
     }
 
     pub(crate) fn accept(&mut self, new: NewJob<'_>, placement: Placement) -> Outcome {
         let NewJob { request, submitter, digest, spec, bytes, seed, retry_of, extras } = new;
         let job = request.id;
         let is_step = spec.is_step_of_run() || extras.as_ref().is_some_and(|extras| extras.step_of.is_some());
-        self.check_room(job, spec, len(&bytes), is_step)?;
+        self.check_room(job, &spec, len(&bytes), is_step)?;
         let is_counted = self.check_quota(submitter, Usage { jobs: 1, bytes: len(&bytes).0 }, is_step)?;
-        let mut record = JobRecord::fresh(request, spec, seed, self.now());
+        let session = spec.tty.as_ref().map(|tty| self.hot().new_session(tty, submitter));
+        let mut record = JobRecord::fresh(request, spec, extras, seed, self.now());
         if self.hot().defect.is(Defect::AbilityForgotten) {
             record.demand.constraints.retain(|constraint| !constraint.label.starts_with(RESERVED_LABEL_PREFIX));
         }
-        (record.principal, record.retry_of, record.extras) = (submitter, retry_of, extras);
+        record.principal = submitter;
+        record.retry_of = retry_of;
         if is_counted {
             record.extras.get_or_insert_default().is_counted = true;
         }
-        if spec.restart != Restart::OnFailure {
-            record.extras.get_or_insert_default().restart = spec.restart;
-        }
-        if let Some(key) = &spec.key {
-            let key = JobKey { name: key.clone(), has_turn: false };
-            record.extras.get_or_insert_default().key = Some(key);
-        }
-        if !spec.after.is_empty() {
-            record.extras.get_or_insert_default().after.clone_from(&spec.after);
-        }
-        if spec.origin.is_some() || spec.notify.is_some() {
-            let extras = record.extras.get_or_insert_default();
-            extras.origin.clone_from(&spec.origin);
-            extras.notify.clone_from(&spec.notify);
-        }
-        if let Some(tty) = &spec.tty {
-            record.extras.get_or_insert_default().session = Some(self.hot().new_session(tty, submitter));
+        if session.is_some() {
+            record.extras.get_or_insert_default().session = session;
         }
         record.kept_bytes = len(&bytes);
         self.meta().live_bytes.0 += len(&bytes).0;
         self.meta().order += 1;
         record.order = self.meta().order;
         record.first_event = self.happen(Event::JobSubmitted(job));
-        self.put_bytes(tables::spec(job), bytes);
+        self.put_bytes(tables::spec(job), &bytes);
         self.note_call(&record, request, digest);
         self.list_run(&record);
         self.start_or_queue(record, placement);
@@ -200,11 +187,11 @@ impl<R: Records> Transaction<'_, R> {
     fn start_or_queue(&mut self, mut record: JobRecord, placement: Placement) {
         if record.question().is_some() {
             record.state = JobState::Asked { since: self.now() };
-            return self.save_job(&record);
+            return self.save_job(record);
         }
         let Some(mut record) = self.pass_dependencies(record) else { return };
         if matches!(record.state, JobState::Delayed { .. }) {
-            return self.save_job(&record);
+            return self.save_job(record);
         }
         self.begin_turn_if_free(&mut record);
         let forgotten = self.hot().defect.is(Defect::PausedQueueStarts);
@@ -218,7 +205,7 @@ impl<R: Records> Transaction<'_, R> {
             None => {
                 record.state = JobState::Queued { since: self.now() };
                 self.happen(Event::JobQueued(record.id));
-                self.save_job(&record);
+                self.save_job(record);
             }
         }
     }
@@ -260,7 +247,21 @@ impl JobSpec {
 }
 
 impl JobRecord {
-    fn fresh(request: &Request, spec: &JobSpec, seed: u64, now: Millis) -> Self {
+    fn fresh(request: &Request, spec: JobSpec, mut extras: Option<Box<JobExtras>>, seed: u64, now: Millis) -> Self {
+        if spec.restart != Restart::OnFailure {
+            extras.get_or_insert_default().restart = spec.restart;
+        }
+        if let Some(name) = spec.key {
+            extras.get_or_insert_default().key = Some(JobKey { name, has_turn: false });
+        }
+        if !spec.after.is_empty() {
+            extras.get_or_insert_default().after = spec.after;
+        }
+        if spec.origin.is_some() || spec.notify.is_some() {
+            let extras = extras.get_or_insert_default();
+            extras.origin = spec.origin;
+            extras.notify = spec.notify;
+        }
         let state = match spec.not_before_ms.map(Millis) {
             Some(until) if until > now => JobState::Delayed { until },
             _ => JobState::Queued { since: now },
@@ -268,12 +269,12 @@ impl JobRecord {
         Self {
             id: request.id,
             principal: request.principal,
-            name: spec.name.clone(),
-            queue: spec.queue.clone(),
+            name: spec.name,
+            queue: spec.queue,
             priority: spec.priority,
             order: 0,
-            demand: spec.demand.clone(),
-            retry: spec.retry.clone(),
+            demand: spec.demand,
+            retry: spec.retry,
             timeouts: spec.timeouts,
             seed,
             submitted_at: now,
@@ -289,7 +290,7 @@ impl JobRecord {
             cancel_reason: None,
             kept_bytes: Bytes(0),
             paused: None,
-            extras: None,
+            extras,
         }
     }
 }

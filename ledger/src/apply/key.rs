@@ -37,7 +37,7 @@ impl<R: Records> Transaction<'_, R> {
         self.meta().order += 1;
         record.order = self.meta().order;
         record.set_turn(true);
-        self.save_job(&record);
+        self.save_job(record);
     }
 
     /// Gives the turn of a key to the next job, if nobody has it.

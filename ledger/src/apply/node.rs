@@ -188,7 +188,7 @@ impl<R: Records> Transaction<'_, R> {
             }
             let mut record = self.live_job(job).expect("R5: a reservation belongs to a live job");
             record.reserved = None;
-            self.save_job(&record);
+            self.save_job(record);
         }
     }
 }

@@ -79,7 +79,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         record.paused = pause;
         record.advance_at(self.now());
-        self.save_job(&record);
+        self.save_job(record);
         Ok(true)
     }
 

@@ -20,7 +20,7 @@ impl<R: Records> Transaction<'_, R> {
         let progress = Some(progress.bounded());
         if current.progress != progress {
             current.progress = progress;
-            self.save_job(&record);
+            self.save_job(record);
         }
         Ok(Reply::ProgressNoted)
     }

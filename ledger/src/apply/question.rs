@@ -48,7 +48,7 @@ impl<R: Records> Transaction<'_, R> {
                 self.happen(Event::JobQueued(job));
             }
         }
-        self.save_job(&record);
+        self.save_job(record);
         self.remember(&request, digest, &Reply::Answered);
         Ok(Reply::Answered)
     }
@@ -62,6 +62,6 @@ impl<R: Records> Transaction<'_, R> {
             Some(_) => JobState::Succeeded { at },
             None => JobState::DeadlineExceeded { at, deadline: Deadline::Job },
         };
-        self.save_job(&record);
+        self.save_job(record);
     }
 }

@@ -83,7 +83,7 @@ impl<R: Records> Transaction<'_, R> {
         let Repetition { request, digest, of, spec, seed } = again;
         let list = if of.is_plain() { self.list_to_take_over(of)? } else { None };
         let extras = list.map(|list| Box::new(JobExtras { list: Some(list), ..JobExtras::default() }));
-        let new = NewJob { retry_of: Some(of), extras, ..NewJob::new(request, digest, &spec, seed) };
+        let new = NewJob { retry_of: Some(of), extras, ..NewJob::new(request, digest, spec, seed) };
         let reply = self.accept(new, placement)?;
         if let Some(list) = list {
             self.take_over(list, request.id);

@@ -51,14 +51,14 @@ impl<R: Records> Transaction<'_, R> {
         self.check_plan_fits_quota(submitter, &plan)?;
         let run = (!plan.is_empty()).then(|| Box::new(progress));
         let extras = Some(Box::new(JobExtras { run, ..JobExtras::default() }));
-        let new = NewJob { submitter, retry_of, extras, ..NewJob::new(request, digest, &spec, seed) };
+        let new = NewJob { submitter, retry_of, extras, ..NewJob::new(request, digest, spec, seed) };
         let reply = self.accept(new, Placement::ByPlanner)?;
         if !plan.is_empty() {
             let mut record = self.live_job(request.id).expect("a run ends by a later command");
             let bytes = self.put(tables::run_plan(record.id), plan);
             record.kept_bytes.0 += bytes.0;
             self.meta().live_bytes.0 += bytes.0;
-            self.save_job(&record);
+            self.save_job(record);
         }
         Ok(reply)
     }
@@ -124,7 +124,7 @@ impl<R: Records> Transaction<'_, R> {
             record.state = end;
         }
         *record.run_mut().expect("checked above") = run;
-        self.save_job(&record);
+        self.save_job(record);
         Ok(DONE)
     }
 
@@ -185,7 +185,7 @@ impl<R: Records> Transaction<'_, R> {
         let accepted = match (repeated, planned.tasks) {
             (Some(outcome), _) if outcome != Err(Refusal::JobIsUnknown) => outcome,
             (_, Some(tasks)) => self.accept_range(&own, spec, tasks),
-            (_, None) => self.accept(NewJob::new(&own.request, own.digest, &spec, own.seed), Placement::ByPlanner),
+            (_, None) => self.accept(NewJob::new(&own.request, own.digest, spec, own.seed), Placement::ByPlanner),
         };
         accepted?;
         self.step_bytes += input_bytes;

@@ -14,7 +14,7 @@ use crate::{
     reply::{Refusal, Reply},
     secret::{FormerKey, KeyringRecord, Sealed, SecretCommand, SecretOutcome, SecretRecord, SecretRefusal},
     spec::check::{self, len},
-    tables::{self, KEYRING},
+    tables::{self, KEYRING, Key},
     trust::RootState,
 };
 
@@ -55,7 +55,7 @@ impl<R: Records> Transaction<'_, R> {
                 return Err(Refusal::Secret(SecretRefusal::AreExhausted));
             }
             keyring.secrets += 1;
-            self.put(KEYRING.to_vec(), keyring);
+            self.put(Key::from_slice(&KEYRING), keyring);
         }
         let version = known.map_or(1, |known| known.version + 1);
         self.put(key, SecretRecord { name, value, version, at: self.now(), by: request.principal });
@@ -73,7 +73,7 @@ impl<R: Records> Transaction<'_, R> {
         let known: SecretRecord = self.read(&key).ok_or(Refusal::Secret(SecretRefusal::IsUnknown))?;
         let mut keyring = self.keyring();
         keyring.secrets -= 1;
-        self.put(KEYRING.to_vec(), keyring);
+        self.put(Key::from_slice(&KEYRING), keyring);
         self.delete(key);
         let reply = Reply::Secret(SecretOutcome::Changed { version: known.version });
         self.remember(request, digest, &reply);
@@ -92,7 +92,7 @@ impl<R: Records> Transaction<'_, R> {
         // The active root keeps its keys, because the rotation can still be aborted.
         keyring.keys.retain(|former| former.key.root == active);
         keyring.keys.extend(keys);
-        self.put(KEYRING.to_vec(), keyring);
+        self.put(Key::from_slice(&KEYRING), keyring);
         Ok(Reply::Secret(SecretOutcome::KeysHandedOver))
     }
 

@@ -86,7 +86,7 @@ impl<R: Records> Transaction<'_, R> {
         // R51: whoever holds the job's token acts for its submitter.
         let submitter = requester.principal;
         let retry_of = former.as_ref().map(|former| former.id);
-        let new = NewJob { submitter, retry_of, extras, ..NewJob::new(&request, digest, &spec, seed) };
+        let new = NewJob { submitter, retry_of, extras, ..NewJob::new(&request, digest, spec, seed) };
         let reply = self.accept(new, Placement::AtOnce)?;
         let (mut list, is_new) = (list, former.is_none());
         list.steps = list.steps.max(number + 1);
@@ -105,7 +105,7 @@ impl<R: Records> Transaction<'_, R> {
         if is_new {
             (requester.failures, requester.losses) = (0, 0);
         }
-        self.save_job(&requester);
+        self.save_job(requester);
         Ok(reply)
     }
 
@@ -272,7 +272,7 @@ impl<R: Records> Transaction<'_, R> {
         let queued = self.live_job(step).filter(|record| matches!(record.state, JobState::Queued { .. }));
         if let Some(mut record) = queued.filter(|record| record.demand.node.is_some() && record.demand.node != node) {
             record.demand.node = node;
-            self.save_job(&record);
+            self.save_job(record);
         }
     }
 

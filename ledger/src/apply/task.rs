@@ -61,11 +61,11 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     /// Stores a task where its state puts it, and lets its array count it.
-    pub(crate) fn save_task(&mut self, record: &JobRecord) {
+    pub(crate) fn save_task(&mut self, record: JobRecord) {
         let (array, index) = record.id.of_task().expect("the caller looked");
         let before = self.hot().jobs.get(&record.id).map(|job| job.stage.of_task());
         self.hot_mut().unindex_job(record.id);
-        let stored = TaskRecord::of(record);
+        let stored = TaskRecord::of(&record);
         let mut bytes = Bytes(0);
         if record.state.is_ended() {
             if before.is_some() {
@@ -86,7 +86,7 @@ impl<R: Records> Transaction<'_, R> {
             if let Some(stage) = before {
                 progress.counts.leave(stage);
             }
-            progress.counts.enter(&record.state);
+            progress.counts.enter(&stored.state);
             progress.kept_bytes.0 += bytes.0;
         });
     }
@@ -174,7 +174,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     /// Marks one task on a page.
-    fn mark(&mut self, key: Vec<u8>, index: u32) {
+    fn mark(&mut self, key: tables::Key, index: u32) {
         let mut page: TaskPage = self.read(&key).unwrap_or_default();
         page.mark(index);
         self.put(key, &page);

@@ -46,7 +46,7 @@ impl<R: Records> Transaction<'_, R> {
         let now = self.now();
         if let JobState::Closing { end } = record.state {
             record.state = end.ended_later(now);
-            return self.save_job(&record);
+            return self.save_job(record);
         }
         if matches!(record.state, JobState::Asked { .. }) {
             return self.answer_by_default(record);
@@ -57,14 +57,14 @@ impl<R: Records> Transaction<'_, R> {
         if matches!(record.state, JobState::RunningSteps { .. }) {
             let plan = self.plan_of(record.id);
             self.note_ended_steps(&mut record, &plan);
-            return self.save_job(&record);
+            return self.save_job(record);
         }
         if matches!(record.state, JobState::Blocked { .. }) {
             let Some(passed) = self.pass_dependencies(record) else { return };
             record = passed;
             if let Some(until) = self.spec(record.id).not_before_ms.map(Millis).filter(|until| *until > now) {
                 record.state = JobState::Delayed { until };
-                return self.save_job(&record);
+                return self.save_job(record);
             }
         }
         match record.state {
@@ -86,7 +86,7 @@ impl<R: Records> Transaction<'_, R> {
             JobState::Running(_) => return self.call_off(record, StopCause::AttemptTimeout),
             _ => unreachable!("no other state has a timer"),
         }
-        self.save_job(&record);
+        self.save_job(record);
     }
 }
 

@@ -1,10 +1,11 @@
 //! The changes of one entry while it is applied: reads see them, the chain covers them, and they leave as one batch.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
+    changes::Changes,
     codec,
     definition::ClusterEvent,
     event::{Event, EventPage},
@@ -15,12 +16,14 @@ use crate::{
     record::{JobRecord, JobState, MetaRecord, NodeRecord, Stored},
     reply::{Refusal, Reply},
     spec::JobSpec,
-    tables::{self, META},
+    tables::{self, Key, META},
     units::{Bytes, Millis},
 };
 
-/// The value where the key says it all.
-const PRESENT: Vec<u8> = Vec::new();
+/// Room for an entry's values, as a multiple of its own size. Most commands write several records.
+const VALUE_BYTES_PER_ENTRY_BYTE: usize = 4;
+/// The most room that is set aside before any value is written. A large entry mostly holds inputs, which are stored once.
+const VALUE_BYTES_RESERVED_MAX: usize = 64 << 10;
 /// Domain of the chain's digests.
 const CHAIN_CONTEXT: &str = "quorla ledger chain v1";
 /// What the chain covers of a change besides its key and value: both lengths, and whether there is a value.
@@ -29,7 +32,7 @@ const COVER_BYTES: usize = 17;
 pub(crate) struct Transaction<'l, R> {
     ledger: &'l mut Ledger,
     records: &'l R,
-    changes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+    changes: Changes,
     touched: usize,
     events: Vec<Event>,
     signals: Signals,
@@ -44,11 +47,12 @@ pub(crate) struct Transaction<'l, R> {
 }
 
 impl<'l, R: Records> Transaction<'l, R> {
-    pub(crate) const fn new(ledger: &'l mut Ledger, records: &'l R) -> Self {
+    pub(crate) fn new(ledger: &'l mut Ledger, records: &'l R, entry_bytes: usize) -> Self {
+        let value_bytes = (entry_bytes * VALUE_BYTES_PER_ENTRY_BYTE).min(VALUE_BYTES_RESERVED_MAX);
         Self {
             ledger,
             records,
-            changes: BTreeMap::new(),
+            changes: Changes::with_capacity(value_bytes),
             touched: 0,
             events: Vec::new(),
             signals: Signals { content_hash_wanted: false, divergence: None, unknown_version: None },
@@ -119,41 +123,48 @@ impl<'l, R: Records> Transaction<'l, R> {
     }
 
     /// The records under all these keys, or `None` if one is missing.
-    pub(crate) fn read_all<T: DeserializeOwned>(&self, keys: &[Vec<u8>]) -> Option<Vec<T>> {
+    pub(crate) fn read_all<T: DeserializeOwned>(&self, keys: &[Key]) -> Option<Vec<T>> {
         let stored = self.records.read_many(keys);
-        let record = |(key, stored)| Some(decode(key, self.changes.get(key).unwrap_or(stored).as_ref()?));
-        keys.iter().map(Vec::as_slice).zip(&stored).map(record).collect()
+        let values = keys.iter().zip(&stored).map(|(key, stored)| self.changes.find(key).unwrap_or(stored.as_deref()));
+        keys.iter().zip(values).map(|(key, value)| Some(decode(key, value?))).collect()
     }
 
     pub(crate) fn read_bytes(&self, key: &[u8]) -> Option<Vec<u8>> {
-        self.changes.get(key).map_or_else(|| self.records.read(key), Clone::clone)
+        self.changes.find(key).map_or_else(|| self.records.read(key), |value| value.map(<[u8]>::to_vec))
     }
 
-    pub(crate) fn put<T: Serialize>(&mut self, key: Vec<u8>, record: T) -> Bytes {
-        let bytes = codec::encode(&Stored::V1(record));
-        let len = len(&bytes);
-        self.put_bytes(key, bytes);
-        len
-    }
-
-    pub(crate) fn put_key(&mut self, key: Vec<u8>) {
-        self.put_bytes(key, PRESENT);
-    }
-
-    pub(crate) fn put_bytes(&mut self, key: Vec<u8>, bytes: Vec<u8>) {
+    /// Stores a record, and returns its size.
+    pub(crate) fn put<T: Serialize>(&mut self, key: Key, record: T) -> Bytes {
         self.touched += 1;
-        self.changes.insert(key, Some(bytes));
+        self.changes.put_encoded(key, &Stored::V1(record))
     }
 
-    pub(crate) fn delete(&mut self, key: Vec<u8>) {
+    /// Stores how far a live array is.
+    pub(crate) fn put_progress(&mut self, array: JobId) {
+        let progress = &self.ledger.hot.arrays.find(array).expect("the array is live").progress;
         self.touched += 1;
-        self.changes.insert(key, None);
+        self.changes.put_encoded(tables::live_array(array), &Stored::V1(progress));
+    }
+
+    /// Stores a key with an empty value.
+    pub(crate) fn put_key(&mut self, key: Key) {
+        self.put_bytes(key, &[]);
+    }
+
+    pub(crate) fn put_bytes(&mut self, key: Key, bytes: &[u8]) {
+        self.touched += 1;
+        self.changes.put(key, bytes);
+    }
+
+    pub(crate) fn delete(&mut self, key: Key) {
+        self.touched += 1;
+        self.changes.delete(key);
     }
 
     /// A job or task that has not ended; of tasks, one that started.
     pub(crate) fn live_job(&self, job: JobId) -> Option<JobRecord> {
         if let Some(record) = self.hot().jobs.get(&job)?.stage.record() {
-            return Some(record.clone());
+            return Some(JobRecord::clone(record));
         }
         let record = if job.is_plain() { self.read(&tables::live(job)) } else { self.live_task(job) };
         Some(record.expect("R5: every hot job has a live record"))
@@ -169,32 +180,33 @@ impl<'l, R: Records> Transaction<'l, R> {
     }
 
     /// Stores a job where its state puts it and keeps the hot state equal to the tables.
-    pub(crate) fn save_job(&mut self, record: &JobRecord) {
+    pub(crate) fn save_job(&mut self, record: JobRecord) {
         if !record.id.is_plain() {
             return self.save_task(record);
         }
         if let Some(begun) = record.begun(self.now()) {
-            return self.save_job(&begun);
+            return self.save_job(begun);
         }
         let ended_at = record.state.ended_at();
         if ended_at.is_some() && self.ledger.hot.steps.live(record.id) > 0 {
             // R35
             let state = JobState::Closing { end: Box::new(record.state.clone()) };
-            return self.save_job(&JobRecord { state, ..record.clone() });
+            return self.save_job(JobRecord { state, ..record });
         }
         self.ledger.hot.unindex_job(record.id);
         let Some(at) = ended_at else {
-            self.put(tables::live(record.id), record);
+            self.put(tables::live(record.id), &record);
+            let id = record.id;
             self.ledger.hot.index_job(record);
-            return self.ledger.hot.jobs_changed(&record.queue);
+            return self.ledger.hot.live_job_changed(id);
         };
         self.ledger.hot.jobs_changed(&record.queue);
         self.ledger.hot.release_dependents(record.id);
         self.delete(tables::live(record.id));
-        let stored = self.put(tables::ended(record.id), record);
-        self.count_ended(record, at, stored);
+        let stored = self.put(tables::ended(record.id), &record);
+        self.count_ended(&record, at, stored);
         self.happen(Event::JobEnded(record.id));
-        self.create_notification(record);
+        self.create_notification(&record);
         if record.step_of().is_none() {
             self.raise_if_failed(record.id, &record.state);
         }
@@ -214,8 +226,7 @@ impl<'l, R: Records> Transaction<'l, R> {
         self.write_events();
         let hash = self.link_chain();
         let Self { ledger, mut changes, signals, .. } = self;
-        changes.insert(META.to_vec(), Some(codec::encode(&Stored::V1(&ledger.meta))));
-        let changes = changes.into_iter().collect();
+        changes.put_encoded(Key::from_slice(&META), &Stored::V1(&ledger.meta));
         Applied { replies, changes, hash, event_next: ledger.meta.event_next, signals }
     }
 
@@ -236,11 +247,10 @@ impl<'l, R: Records> Transaction<'l, R> {
         let meta = &mut self.ledger.meta;
         // In one piece, for blake3 hashes many of its chunks at once.
         let mut covered = codec::encode(meta);
-        let bytes = self.changes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len));
-        covered.reserve(bytes.map(|bytes| bytes + COVER_BYTES).sum());
-        for (key, value) in &self.changes {
+        covered.reserve(self.changes.bytes() + self.changes.iter().len() * COVER_BYTES);
+        for (key, value) in self.changes.iter() {
             cover(&mut covered, key);
-            cover(&mut covered, value.as_deref().unwrap_or(&[]));
+            cover(&mut covered, value.unwrap_or_default());
             covered.push(u8::from(value.is_some()));
         }
         let link = ChainHash(blake3::derive_key(CHAIN_CONTEXT, &covered));

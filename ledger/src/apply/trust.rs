@@ -24,7 +24,7 @@ use crate::{
     record::ClusterRecord,
     reply::{Refusal, Reply},
     spec::check::within,
-    tables::{self, CLUSTER},
+    tables::{self, CLUSTER, Key},
     trust::{NewRoot, Revocation, Root, RootState},
 };
 
@@ -126,7 +126,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     pub(crate) fn save_cluster(&mut self, record: ClusterRecord) {
-        self.put(CLUSTER.to_vec(), &record);
+        self.put(Key::from_slice(&CLUSTER), &record);
         self.hot_mut().voters = record.voters;
         Arc::make_mut(&mut self.hot_mut().trust).put_roots(record.roots);
     }

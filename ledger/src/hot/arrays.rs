@@ -209,7 +209,7 @@ impl Hot {
 
 impl Stage {
     /// The same, as an array counts it.
-    pub(crate) const fn of_task(&self) -> TaskStage {
+    pub(crate) fn of_task(&self) -> TaskStage {
         match self {
             Self::Pausing => TaskStage::BackingOff,
             Self::Queued | Self::Held | Self::Behind => TaskStage::Queued,

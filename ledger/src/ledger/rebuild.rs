@@ -51,7 +51,7 @@ impl Ledger {
         let limit = |record: QueueLimitsRecord| ledger.hot.limit_queue(&record.name, record.limits, record.ends);
         visit(tables, Table::QueueLimits, limit)?;
         visit_arrays(tables, &mut ledger.hot)?;
-        visit(tables, Table::Live, |record: JobRecord| ledger.hot.index_job(&record))?;
+        visit(tables, Table::Live, |record: JobRecord| ledger.hot.index_job(record))?;
         visit_tasks(tables, &mut ledger.hot)?;
         ledger.hot.settle_queues();
         ledger.hot.release_all_dependents();
@@ -83,7 +83,7 @@ fn visit_arrays(tables: &impl Tables, hot: &mut Hot) -> Result<(), CorruptRecord
     for progress in live {
         let key = tables::array(progress.id);
         let record = tables.read(&key).and_then(|bytes| codec::decode(&bytes));
-        let Some(Stored::V1(record)) = record else { return Err(CorruptRecord { key }) };
+        let Some(Stored::V1(record)) = record else { return Err(CorruptRecord { key: key.to_vec() }) };
         hot.put_array(record, progress);
     }
     Ok(())
@@ -98,7 +98,7 @@ fn visit_tasks(tables: &impl Tables, hot: &mut Hot) -> Result<(), CorruptRecord>
             Some(hot.arrays.find(array)?.record.task(index, stored))
         });
         match task {
-            Some(record) => hot.index_job(&record),
+            Some(record) => hot.index_job(record),
             None => corrupt = Some(CorruptRecord { key: key.to_vec() }),
         }
     });

@@ -1,45 +1,45 @@
 //! The keys of the records of definitions and their runs. Names have no NUL byte, so one ends the name in a key.
 
-use super::Table;
+use super::{Key, Table};
 use crate::{ids::JobId, units::Millis};
 
 /// Key of a definition.
-pub fn definition(name: &str) -> Vec<u8> {
+pub fn definition(name: &str) -> Key {
     Table::Definitions.key(&[name.as_bytes()])
 }
 
 /// The prefix of the keys of all versions, notes or runs of a definition.
-pub fn of_definition(table: Table, name: &str) -> Vec<u8> {
+pub fn of_definition(table: Table, name: &str) -> Key {
     table.key(&[name.as_bytes(), &[0]])
 }
 
 /// Key of a version of a definition.
-pub fn definition_version(name: &str, version: u32) -> Vec<u8> {
+pub fn definition_version(name: &str, version: u32) -> Key {
     Table::DefinitionVersions.key(&[name.as_bytes(), &[0], &version.to_be_bytes()])
 }
 
 /// Key of a note in the history of a definition.
-pub fn definition_note(name: &str, number: u64) -> Vec<u8> {
+pub fn definition_note(name: &str, number: u64) -> Key {
     Table::DefinitionNotes.key(&[name.as_bytes(), &[0], &number.to_be_bytes()])
 }
 
 /// Key of a run in the history of a definition.
-pub fn run(name: &str, job: JobId) -> Vec<u8> {
+pub fn run(name: &str, job: JobId) -> Key {
     Table::Runs.key(&[name.as_bytes(), &[0], &job.0.to_be_bytes()])
 }
 
 /// Key of the plan of a run.
-pub fn run_plan(run: JobId) -> Vec<u8> {
+pub fn run_plan(run: JobId) -> Key {
     Table::RunPlans.key(&[&run.0.to_be_bytes()])
 }
 
 /// Key of a delivery.
-pub fn delivery(digest: &[u8; 16]) -> Vec<u8> {
+pub fn delivery(digest: &[u8; 16]) -> Key {
     Table::Deliveries.key(&[digest])
 }
 
 /// Key of a delivery in the order of time.
-pub fn delivered_at(at: Millis, digest: &[u8; 16]) -> Vec<u8> {
+pub fn delivered_at(at: Millis, digest: &[u8; 16]) -> Key {
     Table::DeliveredAt.key(&[&at.0.to_be_bytes(), digest])
 }
 
@@ -50,6 +50,6 @@ pub fn delivery_of(key: &[u8]) -> Option<(Millis, [u8; 16])> {
 }
 
 /// Key of a page of the cluster's events.
-pub fn cluster_events(number: u64) -> Vec<u8> {
+pub fn cluster_events(number: u64) -> Key {
     Table::ClusterEvents.key(&[&number.to_be_bytes()])
 }

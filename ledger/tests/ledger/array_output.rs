@@ -29,7 +29,7 @@ impl World {
     fn having_printed(&mut self, array: JobId, bytes: u64) {
         let mut progress: ArrayProgress = self.array(array).progress;
         progress.tail_bytes = Bytes(bytes);
-        self.tables.absorb(vec![(tables::live_array(array), Some(codec::encode(&Stored::V1(progress))))]);
+        self.tables.put(&tables::live_array(array), codec::encode(&Stored::V1(progress)));
         self.ledger = Ledger::rebuild(&self.tables).unwrap();
     }
 

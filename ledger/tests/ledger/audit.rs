@@ -40,7 +40,7 @@ impl World {
     }
 
     fn store_row(&mut self, row: &AuditRow) {
-        self.tables.absorb(vec![(tables::audit_row(row.sequence), Some(codec::encode(&Stored::V1(row))))]);
+        self.tables.put(&tables::audit_row(row.sequence), codec::encode(&Stored::V1(row)));
     }
 }
 
@@ -138,7 +138,7 @@ fn a_changed_row_is_found() {
 fn a_missing_row_is_found() {
     for sequence in 1..=5 {
         let mut world = audited();
-        world.tables.absorb(vec![(tables::audit_row(sequence), None)]);
+        world.tables.delete(&tables::audit_row(sequence));
         assert_eq!(world.verify(None), Err(Broken::RowIsMissing(sequence)));
     }
 }
@@ -157,7 +157,7 @@ fn a_rewritten_chain_is_found_by_a_hash_that_was_noted() {
         world.store_row(&row);
         (head.newest.sequence, head.newest.hash) = (row.sequence, row.hash);
     }
-    world.tables.absorb(vec![(tables::AUDIT_HEAD.to_vec(), Some(codec::encode(&Stored::V1(head))))]);
+    world.tables.put(&tables::AUDIT_HEAD, codec::encode(&Stored::V1(head)));
     assert!(world.verify(None).is_ok());
     assert_eq!(world.verify(Some(&noted)), Err(Broken::HashIsUnknown));
 }

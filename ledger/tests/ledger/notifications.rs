@@ -114,7 +114,7 @@ fn a_receiver_with_too_many_pending_notifications_loses_new_ones_and_others_do_n
     let mut copy = pending(&world).unwrap();
     for number in 1..NOTIFICATIONS_PER_RECEIVER_MAX {
         copy.job.id = JobId::from_parts(1, number.try_into().unwrap());
-        world.tables.absorb(vec![(tables::notification(copy.job.id), Some(codec::encode(&Stored::V1(&copy))))]);
+        world.tables.put(&tables::notification(copy.job.id), codec::encode(&Stored::V1(&copy)));
     }
     world.ledger = Ledger::rebuild(&world.tables).unwrap();
     let cancels =

@@ -159,8 +159,7 @@ fn sight(world: &World) -> Sight {
 /// All records but those whose shape follows the batches: pages of events, and the counters.
 fn content(world: &World) -> MemoryTables {
     let mut content = world.content();
-    let pages = world.pages().into_iter().map(|page| (quorla_ledger::tables::event_page(page.first), None));
-    content.absorb(pages.collect());
+    world.pages().iter().for_each(|page| content.delete(&quorla_ledger::tables::event_page(page.first)));
     content
 }
 

@@ -341,10 +341,10 @@ fn steps_are_limited_in_number_and_depth() {
     let (mut world, ..) = World::with_node(u32::from(STEP_DEPTH_MAX) + 2);
     let mut job = world.running(plain());
     let list = StepList { holder: job, steps: STEPS_MAX, bytes: Bytes(0), expires: false };
-    world.tables.absorb(vec![(tables::step_list(job), Some(codec::encode(&Stored::V1(list))))]);
+    world.tables.put(&tables::step_list(job), codec::encode(&Stored::V1(list)));
     let asked = world.step(job, "one-too-many");
     assert_eq!(world.refuse_step(asked), Refusal::StepsAreExhausted);
-    world.tables.absorb(vec![(tables::step_list(job), None)]);
+    world.tables.delete(&tables::step_list(job));
     for _ in 0..STEP_DEPTH_MAX {
         job = world.request_step(job, "deeper");
     }

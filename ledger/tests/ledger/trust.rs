@@ -259,5 +259,5 @@ fn commands_about_trust_read_back() {
         NewRoot { cross: Some(vec![3]), ..root(2) },
     );
     let bytes = codec::encode_command(&stage);
-    assert_eq!(codec::decode_command(&bytes), Decoded::Command(Box::new(stage)));
+    assert_eq!(codec::decode_command(&bytes), Decoded::Command(stage));
 }

@@ -64,8 +64,8 @@ impl World {
         let payload = builder.seal(Millis(self.now));
         self.index += 1;
         let entry = Entry { index: self.index, batch: Batch::parse(&payload).unwrap() };
-        let mut applied = self.ledger.apply(&entry, &self.tables);
-        self.tables.absorb(std::mem::take(&mut applied.changes));
+        let applied = self.ledger.apply(&entry, &self.tables);
+        self.tables.absorb(&applied.changes);
         applied
     }
 
@@ -86,7 +86,7 @@ impl World {
     /// All records but the meta record.
     pub(crate) fn content(&self) -> MemoryTables {
         let mut content = self.tables.clone();
-        content.absorb(vec![(META.to_vec(), None)]);
+        content.delete(&META);
         content
     }
 
@@ -107,7 +107,7 @@ impl World {
     pub(crate) fn change_counters(&mut self, change: impl FnOnce(&mut MetaRecord)) {
         let mut meta = self.ledger.meta().clone();
         change(&mut meta);
-        self.tables.absorb(vec![(META.to_vec(), Some(codec::encode(&Stored::V1(meta))))]);
+        self.tables.put(&META, codec::encode(&Stored::V1(meta)));
         self.ledger = Ledger::rebuild(&self.tables).unwrap();
     }
 

@@ -341,7 +341,7 @@ fn commands_keep_their_bytes() {
         let bytes = golden.lines.get(name).cloned();
         golden.check_bytes(name, &codec::encode_command(&command));
         let Some(bytes) = bytes else { continue };
-        assert_eq!(codec::decode_command(&bytes), Decoded::Command(Box::new(command)), "{name}: {ADVICE}");
+        assert_eq!(codec::decode_command(&bytes), Decoded::Command(command), "{name}: {ADVICE}");
     }
     golden.finish();
 }

@@ -3,7 +3,7 @@
 use quorla_ledger::{
     ids::{Fence, JobId, KeyId, NodeId, StorageId, TokenId},
     key::FunctionKey,
-    tables::{self, CLUSTER, META, Table},
+    tables::{self, CLUSTER, Key, META, Table},
     units::Millis,
 };
 
@@ -69,8 +69,8 @@ fn name(table: Table) -> &'static str {
 fn keys_keep_their_bytes() {
     let mut golden = Golden::read("keys_v1.hex", include_str!("keys_v1.hex"));
     for (table, key) in [
-        (Table::Meta, META.to_vec()),
-        (Table::Cluster, CLUSTER.to_vec()),
+        (Table::Meta, Key::from_slice(&META)),
+        (Table::Cluster, Key::from_slice(&CLUSTER)),
         (Table::Nodes, tables::node(NodeId(0x0102_0304))),
         (Table::Storages, tables::storage(StorageId(5))),
         (Table::Live, tables::live(job())),
@@ -129,7 +129,7 @@ fn keys_say_what_they_are_of() {
     assert_eq!(tables::task_of_live(&tables::live_task(array().task_at(9))), Some(array().task_at(9)));
     assert_eq!(tables::function_key_of(&tables::function_key(ANN)), Some(ANN));
     assert_eq!(tables::job_of_keyed_call(&tables::keyed_call(ANN, job())), Some(job()));
-    for foreign in [tables::live(job()), Vec::new()] {
+    for foreign in [tables::live(job()), Key::new()] {
         assert_eq!(tables::function_key_of(&foreign), None);
         assert_eq!(tables::array_of_ended_at(&foreign), None);
         assert_eq!(tables::task_of_live(&foreign), None);

@@ -37,7 +37,7 @@ impl Leader {
         let payload = batch.seal(self.now);
         let entry = Entry { index: self.ledger.meta().index + 1, batch: Batch::parse(&payload).unwrap() };
         let applied = self.ledger.apply(&entry, &self.tables);
-        self.tables.absorb(applied.changes);
+        self.tables.absorb(&applied.changes);
     }
 
     fn end_job(&mut self, host: &str) -> JobId {

@@ -251,14 +251,15 @@ impl Dispatch {
     }
 
     /// Answers one request in the caller's encoding, which belongs to the time that it takes.
-    pub async fn answer<T>(&self, caller: &Caller, request: Request, encode: impl FnOnce(Response) -> T) -> T {
+    /// The request is boxed, because each future that passes it on would hold and copy all of it.
+    pub async fn answer<T>(&self, caller: &Caller, request: Box<Request>, encode: impl FnOnce(Response) -> T) -> T {
         let (name, since) = (request.operation().name, Instant::now());
         let answer = encode(self.respond(caller, request).await);
         metrics::record_request_time(name, since.elapsed());
         answer
     }
 
-    async fn respond(&self, caller: &Caller, request: Request) -> Response {
+    async fn respond(&self, caller: &Caller, request: Box<Request>) -> Response {
         let attempt = request.describe();
         let outcome = match self.is_closing() {
             true => Err(self.shutting_down(attempt)),
@@ -275,11 +276,11 @@ impl Dispatch {
     }
 
     /// What waits for news of the cluster ends once there can be none here: another node may have some.
-    async fn do_in_touch(&self, caller: &Caller, mut request: Request) -> Result<(u64, Reply), ErrorBody> {
+    async fn do_in_touch(&self, caller: &Caller, mut request: Box<Request>) -> Result<(u64, Reply), ErrorBody> {
         let Operation { attempt, answered, .. } = request.operation();
         let mut done = pin!(async move {
             self.admit(caller, &mut request).await?;
-            self.begin(caller, request).await
+            self.begin(caller, *request).await
         });
         if !matches!(answered, Answered::Within { needs_majority: true, .. }) {
             return done.await;

@@ -105,7 +105,7 @@ struct Answerer<'d> {
 /// A request that may be in flight, with its shares of the credit.
 struct Admitted {
     id: u64,
-    request: Result<Request, ErrorBody>,
+    request: Result<Box<Request>, ErrorBody>,
     _shares: [Share; 2],
 }
 
@@ -130,7 +130,7 @@ async fn serve(
     mut writer: ReplyWriter,
     mut ending: watch::Receiver<bool>,
 ) -> Result<(), ClientStreamError> {
-    let mut answers: FuturesUnordered<BoxFuture<'_, (u64, Encoded)>> = FuturesUnordered::new();
+    let mut answers = FuturesUnordered::new();
     // A stream and not a future: what was read of a request is kept while answers are written.
     let mut requests = pin!(try_unfold(reader, |mut reader| async move {
         Ok::<_, ClientStreamError>(answerer.admit(&mut reader).await?.map(|admitted| (admitted, reader)))
@@ -140,14 +140,14 @@ async fn serve(
     while reading || !answers.is_empty() {
         tokio::select! {
             biased;
-            Some((id, body)) = answers.next(), if !answers.is_empty() => {
-                writer.push(id, &body?)?;
+            Some(answer) = answers.next(), if !answers.is_empty() => {
+                push(&mut writer, answer)?;
                 gather(&mut answers, &mut writer)?;
                 writer.flush().await?;
             }
             () = &mut closing, if reading => reading = false,
             admitted = requests.next(), if reading => match admitted.transpose()? {
-                Some(admitted) => answers.push(answerer.answer(admitted).boxed()),
+                Some(admitted) => answers.push(answerer.answer(admitted)),
                 None => reading = false,
             },
         }
@@ -156,7 +156,7 @@ async fn serve(
     Ok(())
 }
 
-fn read(body: &Bytes) -> Result<Request, ErrorBody> {
+fn read(body: &Bytes) -> Result<Box<Request>, ErrorBody> {
     decode_body(body).map_err(|error| {
         ErrorBody::new(ErrorCode::MalformedFrame, format!("read a request: {error}"))
             .hint("The client's library may be newer than this node.")
@@ -174,10 +174,10 @@ impl<'d> Answerer<'d> {
         let bytes = self.credit.bytes(bytes).await;
         let Some((id, body)) = reader.next().await? else { return Ok(None) };
         let request = read(&body);
-        if let Ok(Request::Hello(hello)) = &request {
+        if let Ok(Request::Hello(hello)) = request.as_deref() {
             self.version.store(hello.version, Ordering::Relaxed);
         }
-        let turn = self.credit.turn(request.as_ref().ok()).await;
+        let turn = self.credit.turn(request.as_deref().ok()).await;
         Ok(Some(Admitted { id, request, _shares: [bytes, turn] }))
     }
 
@@ -203,15 +203,19 @@ async fn closed(ending: &mut watch::Receiver<bool>) {
 
 /// Takes along every other answer that is ready now.
 fn gather(
-    answers: &mut FuturesUnordered<BoxFuture<'_, (u64, Encoded)>>,
+    answers: &mut FuturesUnordered<impl Future<Output = (u64, Encoded)>>,
     writer: &mut ReplyWriter,
 ) -> Result<(), ClientStreamError> {
     while writer.queued_bytes() < FLUSH_BYTES
-        && let Some(Some((id, body))) = answers.next().now_or_never()
+        && let Some(Some(answer)) = answers.next().now_or_never()
     {
-        writer.push(id, &body?)?;
+        push(writer, answer)?;
     }
     Ok(())
+}
+
+fn push(writer: &mut ReplyWriter, (id, body): (u64, Encoded)) -> Result<(), ClientStreamError> {
+    writer.push(id, &body?)
 }
 
 fn encode(version: u16, response: Response) -> Encoded {

@@ -78,7 +78,7 @@ impl Behind for Cluster {
             return self.pass_on(remote, caller, &request).await;
         }
         match (self.dispatch)() {
-            Some(dispatch) => dispatch.answer(caller, request, |response| response).await,
+            Some(dispatch) => dispatch.answer(caller, Box::new(request), |response| response).await,
             None => refused(ErrorCode::NoQuorum, format!("{}: the ledger is not there yet", request.describe())),
         }
     }

@@ -1,6 +1,6 @@
 //! Proposes changes of the ledger. Checks that need no state run here, before anything is proposed (R8).
 
-use quorla_client::{ErrorBody, ErrorCode, ReadLevel};
+use quorla_client::{ErrorBody, ErrorCode, JobId, ReadLevel};
 use quorla_consensus::Lane;
 use quorla_ledger::{
     check_stateless,
@@ -26,13 +26,18 @@ impl Dispatch {
             && let Command::Submit(command::Submit { spec, .. })
             | Command::SubmitArray(command::SubmitArray { spec, .. }) = command
             && spec.not_before_ms.is_some()
-            && let Some(known) = self.read(attempt, ReadLevel::Linearizable).await?.spec(first)?
-            && known.not_before_ms.is_some()
+            && let Some(start_ms) = self.start_of(attempt, first).await?
         {
-            spec.not_before_ms = known.not_before_ms;
+            spec.not_before_ms = Some(start_ms);
             return self.change(attempt, command).await;
         }
         done(attempt, reply)
+    }
+
+    /// The start time of a job, if the job is still kept and has one.
+    async fn start_of(&self, attempt: &str, job: JobId) -> Result<Option<u64>, ErrorBody> {
+        let spec = self.read(attempt, ReadLevel::Linearizable).await?.spec(job)?;
+        Ok(spec.and_then(|spec| spec.not_before_ms))
     }
 
     /// Proposes a command; a refusal of the ledger becomes an error.

@@ -40,7 +40,11 @@ impl Dispatch {
     }
 
     /// The same where the job's specification is at hand, and need not be read.
-    pub(super) async fn wait_with(&self, wait: Wait, mut spec: Option<JobSpec>) -> Result<(u64, Reply), ErrorBody> {
+    pub(super) async fn wait_with(
+        &self,
+        wait: Wait,
+        mut spec: Option<Box<JobSpec>>,
+    ) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "wait for a job";
         let deadline = Instant::now() + Duration::from_millis(wait.timeout_ms.min(WAIT_MS_MAX));
         let mut ended = self.ended.listen(wait.job);
@@ -49,7 +53,7 @@ impl Dispatch {
         loop {
             if is_late || !self.consensus.inspect(|ledger| ledger.is_live(wait.job)) {
                 let reading = self.read(attempt, ReadLevel::Stale).await?;
-                let shown = self.show(&reading, wait.job, spec.take(), attempt)?;
+                let shown = self.show(&reading, wait.job, spec.take().map(|spec| *spec), attempt)?;
                 if is_late || shown.state.is_ended() {
                     return Ok((reading.applied_index(), Reply::Waited(Box::new(shown))));
                 }

@@ -120,7 +120,7 @@ impl Site {
     }
 
     async fn ask(&self, caller: &Caller, request: Request) -> Result<Reply, ErrorBody> {
-        soon(self.dispatch.answer(caller, request, |response| response.outcome)).await
+        soon(self.dispatch.answer(caller, Box::new(request), |response| response.outcome)).await
     }
 
     async fn submit(&self, caller: &Caller, job: JobRequest) -> JobId {
@@ -360,5 +360,20 @@ async fn events_follow_without_a_gap_and_those_that_expired_are_refused() {
     assert_eq!(refused.code, ErrorCode::EventsCompacted);
     assert!(refused.message.contains(&format!("is {horizon}")), "{refused:?}");
     assert_eq!(site.events(horizon, 0).await.unwrap().events[0].sequence, horizon);
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_run_that_is_repeated_with_a_later_start_shows_the_start_of_its_job() {
+    let (site, me) = (Site::start().await, caller(1));
+    let start_ms = SystemClock.wall_ms() + 3_600_000;
+    for asked_ms in [start_ms, start_ms + 1_000] {
+        let idempotency_key = Some("nightly".to_owned());
+        let job = JobRequest { not_before_ms: Some(asked_ms), idempotency_key, ..JobRequest::new(["true"]) };
+        let job_id = JobId::from_parts(SystemClock.wall_ms(), rand::random());
+        let reply = site.ask(&me, Request::Run(Box::new(Submit { job_id, job }))).await;
+        let Ok(Reply::Waited(shown)) = reply else { panic!("{reply:?}") };
+        assert_eq!(shown.terms.unwrap().not_before_ms, Some(start_ms));
+    }
     site.stop().await;
 }

@@ -10,6 +10,7 @@ use quorla_ledger::{
     command::{self, Command},
     ids::Principal,
     reply,
+    spec::JobSpec,
 };
 
 use crate::answer::{Dispatch, job::convert, refuse};
@@ -19,19 +20,18 @@ type Answer = Result<(u64, Reply), ErrorBody>;
 impl Dispatch {
     pub(crate) async fn submit(&self, principal: Principal, submit: Box<Submit>) -> Answer {
         let led = self.term_led();
-        let submitted = self.accept(command_of(principal, *submit)?).await?;
+        let submitted = self.accept(&mut command_of(principal, *submit)?).await?;
         Ok((self.applied_since(led).await, Reply::Submitted(submitted)))
     }
 
     /// Accepts a job and waits a moment for its end. Where that can't be seen here, it is accepted all the same.
     pub(crate) async fn run(&self, principal: Principal, submit: Box<Submit>) -> Answer {
         let led = self.term_led();
-        let submit = command_of(principal, *submit)?;
-        let spec = submit.spec.clone();
-        let submitted = self.accept(submit).await?;
+        let mut command = command_of(principal, *submit)?;
+        let submitted = self.accept(&mut command).await?;
         let applied_index = self.applied_since(led).await;
         let (job, read) = (submitted.job_id, ReadLevel::AtLeast(applied_index));
-        let waited = self.wait_with(Wait { job, timeout_ms: RUN_MS_MAX, read }, Some(spec)).await;
+        let waited = self.wait_with(Wait { job, timeout_ms: RUN_MS_MAX, read }, Some(command.into_spec())).await;
         Ok(waited.unwrap_or((applied_index, Reply::Submitted(submitted))))
     }
 
@@ -42,7 +42,7 @@ impl Dispatch {
         }
         let led = self.term_led();
         let commands = submits.into_iter().map(|submit| command_of(principal, submit));
-        let each: FuturesOrdered<_> = commands.map(|command| async move { self.accept(command?).await }).collect();
+        let each: FuturesOrdered<_> = commands.map(|command| async move { self.accept(&mut command?).await }).collect();
         let outcomes = each.collect().await;
         Ok((self.applied_since(led).await, Reply::SubmittedMany(outcomes)))
     }
@@ -70,18 +70,32 @@ impl Dispatch {
         Ok((applied_index, Reply::Cancelled(Cancelled { job_id: cancel.job, state })))
     }
 
-    async fn accept(&self, submit: Box<command::Submit>) -> Result<Submitted, ErrorBody> {
-        let (attempt, job) = ("submit a job", submit.request.id);
+    async fn accept(&self, submit: &mut SubmitCommand) -> Result<Submitted, ErrorBody> {
+        let (attempt, job) = ("submit a job", submit.job);
         tracing::debug!(%job, "submit");
-        submitted(attempt, job, self.change_once(attempt, &mut Command::Submit(*submit)).await?)
+        submitted(attempt, job, self.change_once(attempt, &mut submit.command).await?)
     }
 }
 
-/// Boxed, because each future that passes a job on would hold and copy all of it.
-fn command_of(principal: Principal, Submit { job_id, mut job }: Submit) -> Result<Box<command::Submit>, ErrorBody> {
+/// The command that submits a job.
+struct SubmitCommand {
+    job: JobId,
+    /// Boxed, because each future that passes it on would hold and copy all of it.
+    command: Box<Command>,
+}
+
+impl SubmitCommand {
+    fn into_spec(self) -> Box<JobSpec> {
+        let Command::Submit(submit) = *self.command else { unreachable!("`command_of` makes only submits") };
+        Box::new(submit.spec)
+    }
+}
+
+fn command_of(principal: Principal, Submit { job_id, mut job }: Submit) -> Result<SubmitCommand, ErrorBody> {
     check_job(&job)?;
     let request = command::Request { principal, id: job_id, key: job.idempotency_key.take() };
-    Ok(Box::new(command::Submit { request, spec: convert::spec(job), seed: seed() }))
+    let command = Command::Submit(command::Submit { request, spec: convert::spec(job), seed: seed() });
+    Ok(SubmitCommand { job: job_id, command: Box::new(command) })
 }
 
 /// Checks what the ledger does not, as the client library does: fields that a function call may not have, arguments that

@@ -235,7 +235,7 @@ impl Hot {
         }
     }
 
-    /// The same for the queue of this live job.
+    /// The same for the queue of this live job, task or array.
     pub(crate) fn live_job_changed(&mut self, id: JobId) {
         if self.queues.are_limited() {
             let queue = Arc::clone(&self.line_of(id).expect("the job is live").queue);

@@ -125,9 +125,8 @@ impl Hot {
             self.queues.uncount(&array.line.queue, before);
             self.queues.count(&array.line.queue, after);
         }
-        let limited = self.queues.are_limited().then(|| Arc::clone(&array.line.queue));
         self.settle_array(id);
-        limited.into_iter().for_each(|queue| self.jobs_changed(&queue));
+        self.live_job_changed(id);
         changed
     }
 

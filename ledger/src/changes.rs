@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::{
     codec,
     tables::{Key, Table},
-    units::Bytes,
+    units::{Bytes, to_u64},
 };
 
 /// Replaced values may take this many bytes, or as many as the current changes if that is more. Then the buffer is packed.
@@ -41,9 +41,9 @@ impl Changes {
     pub(crate) fn put_encoded<T: Serialize>(&mut self, key: Key, value: &T) -> Bytes {
         let start = self.values.len();
         codec::append(&mut self.values, value);
-        let bytes = u64::try_from(self.values.len() - start).expect("a length fits 64 bits");
+        let bytes = Bytes(to_u64(self.values.len() - start));
         self.set_place(key, Some(start..self.values.len()));
-        Bytes(bytes)
+        bytes
     }
 
     pub(crate) fn put(&mut self, key: Key, value: &[u8]) {

@@ -11,7 +11,7 @@ use crate::{
     limits::KEY_BYTES_MAX,
     record::{JobRecord, JobState},
     spec::check::SpecFault,
-    units::{Bytes, Millis},
+    units::{Bytes, Millis, to_u64},
 };
 
 /// The key of a job.
@@ -96,7 +96,7 @@ impl KeyRecord {
     /// The numbers of the versions that are kept.
     #[must_use]
     pub fn versions(&self) -> RangeInclusive<u64> {
-        let kept = u64::try_from(self.version_bytes.len()).expect("there are a few");
+        let kept = to_u64(self.version_bytes.len());
         self.version + 1 - kept..=self.version
     }
 }

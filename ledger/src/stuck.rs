@@ -11,6 +11,7 @@ use crate::{
     place::Candidate,
     reply::Rejection,
     spec::Demand,
+    units::to_u64,
 };
 
 /// Paused jobs that are looked at to find one of each queue.
@@ -73,6 +74,6 @@ impl Ledger {
     fn jobs_in(&self, head: &Head<'_>) -> u64 {
         let arrays = self.hot.arrays.iter().filter(|array| head.line.get(&array.rank) == Some(&array.record.id));
         let further_tasks: u64 = arrays.map(|array| u64::from(array.ready(self.hot.defect).saturating_sub(1))).sum();
-        u64::try_from(head.line.len()).expect("a length fits 64 bits") + further_tasks
+        to_u64(head.line.len()) + further_tasks
     }
 }

@@ -32,6 +32,17 @@ impl fmt::Display for Millis {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Bytes(pub u64);
 
+impl Bytes {
+    pub(crate) fn of(bytes: &[u8]) -> Self {
+        Self(to_u64(bytes.len()))
+    }
+}
+
 /// Thousandths of one CPU core.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MilliCpu(pub u64);
+
+/// A length or a count, as the 64-bit number that records and limits use.
+pub(crate) fn to_u64(count: usize) -> u64 {
+    u64::try_from(count).expect("a length fits 64 bits")
+}

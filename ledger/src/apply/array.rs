@@ -6,7 +6,7 @@ use crate::{
         job::check_kind,
         request::{self, OwnRequest, Seen},
         retry::Repetition,
-        transaction::{Transaction, len},
+        transaction::Transaction,
     },
     array::{self, ArrayProgress, ArrayRecord, ArrayState, Kept, TaskCounts, TaskPage},
     codec,
@@ -143,20 +143,21 @@ impl<R: Records> Transaction<'_, R> {
         let NewArray { request, spec, .. } = &new;
         let (id, now) = (request.id, self.now());
         let bytes = codec::encode(&Stored::V1(spec));
-        self.check_room(id, spec, len(&bytes), spec.is_step_of_run())?;
-        let added = Usage { jobs: new.tasks.into(), bytes: len(&bytes).0 };
+        let size = Bytes::of(&bytes);
+        self.check_room(id, spec, size, spec.is_step_of_run())?;
+        let added = Usage { jobs: new.tasks.into(), bytes: size.0 };
         self.check_quota(request.principal, added, spec.is_step_of_run())?;
         let tasks = self.hot().arrays.tasks() + u64::from(new.tasks);
         if self.hot().arrays.len() >= ARRAYS_MAX || tasks > LIVE_TASKS_MAX {
             return Err(Refusal::ArraysAreExhausted);
         }
-        self.meta().live_bytes.0 += len(&bytes).0;
+        self.meta().live_bytes.0 += size.0;
         self.meta().order += 1;
         let order = self.meta().order;
         let first_event = self.happen(Event::JobSubmitted(id));
         let (after, not_before_ms) = (spec.after.clone(), spec.not_before_ms);
         let state = ArrayState::Blocked { since: now };
-        let progress = ArrayProgress::fresh(&new, state, Bytes(len(&bytes).0 + new.item_bytes.0));
+        let progress = ArrayProgress::fresh(&new, state, Bytes(size.0 + new.item_bytes.0));
         let (request, digest) = (new.request, new.digest);
         let record = new.record(order, now, first_event);
         self.put(tables::array(id), &record);

@@ -1,10 +1,7 @@
 //! Queued jobs get a place: `Assign`, the fast path and the refill end here.
 
 use crate::{
-    apply::{
-        Outcome,
-        transaction::{Transaction, len},
-    },
+    apply::{Outcome, transaction::Transaction},
     command::Assign,
     event::Event,
     hot::{Stage, queue::Head},
@@ -17,6 +14,7 @@ use crate::{
     reply::{Assigned, Refusal, Reply},
     spec::Demand,
     tables,
+    units::Bytes,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -109,9 +107,10 @@ impl<R: Records> Transaction<'_, R> {
             let first = record.attempts.remove(0);
             let tails = tables::tails(record.id, first.placed.fence);
             if let Some(bytes) = self.read_bytes(&tails) {
-                record.kept_bytes.0 -= len(&bytes).0;
-                self.meta().live_bytes.0 -= len(&bytes).0;
-                self.uncount_tails(record.id, len(&bytes));
+                let size = Bytes::of(&bytes);
+                record.kept_bytes.0 -= size.0;
+                self.meta().live_bytes.0 -= size.0;
+                self.uncount_tails(record.id, size);
                 self.delete(tails);
             }
         }

@@ -1,10 +1,7 @@
 //! Attempts end: recorded once, under their fence, and only then is their place free (I3, R11, R18).
 
 use crate::{
-    apply::{
-        Outcome,
-        transaction::{Transaction, len},
-    },
+    apply::{Outcome, transaction::Transaction},
     codec,
     command::EndAttempt,
     defect::Defect,
@@ -18,7 +15,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::{Backoff, Restart, RetryPolicy},
     tables,
-    units::{Bytes, Millis},
+    units::{Bytes, Millis, to_u64},
     version::CODES_AS_REPORTED,
 };
 
@@ -152,9 +149,10 @@ impl<R: Records> Transaction<'_, R> {
             return;
         }
         let bytes = codec::encode(&Stored::V1(&tails));
-        record.kept_bytes.0 += len(&bytes).0;
-        self.meta().live_bytes.0 += len(&bytes).0;
-        self.count_tails(record.id, len(&bytes));
+        let size = Bytes::of(&bytes);
+        record.kept_bytes.0 += size.0;
+        self.meta().live_bytes.0 += size.0;
+        self.count_tails(record.id, size);
         self.put_bytes(tables::tails(record.id, fence), &bytes);
     }
 }
@@ -319,8 +317,7 @@ impl Tail {
         let max = usize::try_from(crate::limits::Limit::OutputTailBytes.max()).expect("a tail fits memory");
         let over = self.bytes.len().saturating_sub(max);
         self.bytes.drain(..over);
-        let over = u64::try_from(over).expect("a length fits 64 bits");
-        self.dropped = Bytes(self.dropped.0.saturating_add(over));
+        self.dropped = Bytes(self.dropped.0.saturating_add(to_u64(over)));
         self
     }
 }

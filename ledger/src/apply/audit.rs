@@ -3,11 +3,7 @@
 mod decision;
 
 use crate::{
-    apply::{
-        Outcome,
-        token::check_person,
-        transaction::{Transaction, len},
-    },
+    apply::{Outcome, token::check_person, transaction::Transaction},
     audit::{self, AuditCommand, AuditHead, AuditLink, AuditRow},
     definition::DefinitionOutcome,
     ids::Principal,
@@ -17,6 +13,7 @@ use crate::{
     reply::{Refusal, Reply},
     tables::{self, AUDIT_HEAD, Key},
     token::TokenLimits,
+    units::Bytes,
 };
 
 /// What a command is about to do, in the words of its row.
@@ -86,7 +83,7 @@ impl<R: Records> Transaction<'_, R> {
             return Err(Refusal::CommandIsTooLarge);
         }
         for key in (head.anchor.sequence + 1..=last).map(tables::audit_row) {
-            head.bytes.0 = head.bytes.0.saturating_sub(len(&self.read_bytes(&key).unwrap_or_default()).0);
+            head.bytes.0 = head.bytes.0.saturating_sub(Bytes::of(&self.read_bytes(&key).unwrap_or_default()).0);
             self.delete(key);
         }
         head.anchor = AuditLink { sequence: last, hash: row.hash };

@@ -8,7 +8,7 @@ use crate::{
         array::check_range,
         job::check_reason,
         request::{self, Seen},
-        transaction::{Transaction, len},
+        transaction::Transaction,
     },
     codec,
     command::{DefinitionCommand, FirstDue, Request},
@@ -25,7 +25,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::check::within,
     tables,
-    units::Millis,
+    units::{Bytes, Millis},
 };
 
 pub(super) const DONE: Reply = Reply::Definition(DefinitionOutcome::Done);
@@ -190,7 +190,7 @@ impl<R: Records> Transaction<'_, R> {
         record.bytes.0 += self.put(tables::definition_version(&record.name, record.version), version).0;
         let oldest = tables::definition_version(&record.name, record.version.saturating_sub(DEFINITION_VERSIONS_KEPT));
         if let Some(bytes) = self.read_bytes(&oldest) {
-            record.bytes.0 -= len(&bytes).0;
+            record.bytes.0 -= Bytes::of(&bytes).0;
             self.delete(oldest);
         }
         self.note(record, Some(by), Noted::Applied { version: record.version, rollback_to });
@@ -246,7 +246,7 @@ impl From<DefinitionRefusal> for Refusal {
 /// Checks everything about a command that needs no state.
 pub(crate) fn check(command: &DefinitionCommand) -> Result<(), Refusal> {
     let input = |input: Option<&[u8]>| {
-        within(Limit::StdinBytes, len(input.unwrap_or_default()).0).map_err(Refusal::SpecIsInvalid)
+        within(Limit::StdinBytes, Bytes::of(input.unwrap_or_default()).0).map_err(Refusal::SpecIsInvalid)
     };
     let at_most = |count, max| if count <= max { Ok(()) } else { Err(Refusal::CommandIsTooLarge) };
     match command {

@@ -1,10 +1,7 @@
 //! Retention: what is too old or too much is removed by command, in bounded pieces, the same on every replica (R24).
 
 use crate::{
-    apply::{
-        Outcome,
-        transaction::{Transaction, len},
-    },
+    apply::{Outcome, transaction::Transaction},
     codec,
     defect::Defect,
     event::EventPage,
@@ -14,7 +11,7 @@ use crate::{
     record::{JobRecord, RequestRecord, Stored},
     reply::{Refusal, Reply},
     tables,
-    units::Millis,
+    units::{Bytes, Millis, to_u64},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -72,8 +69,8 @@ impl<R: Records> Transaction<'_, R> {
         for &page in pages {
             let stored: Option<EventPage> = (page == first).then(|| self.read(&tables::event_page(page))).flatten();
             let stored = stored.ok_or(Refusal::ExpiryIsStale)?;
-            first += u64::try_from(stored.events.len()).expect("a length fits 64 bits");
-            bytes += len(&codec::encode(&Stored::V1(&stored))).0;
+            first += to_u64(stored.events.len());
+            bytes += Bytes::of(&codec::encode(&Stored::V1(&stored))).0;
         }
         pages.iter().for_each(|page| self.delete(tables::event_page(*page)));
         let meta = self.meta();
@@ -85,7 +82,7 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn forget_job(&mut self, record: &JobRecord) {
         let job = record.id;
         let at = record.state.ended_at().expect("an ended job's record says when");
-        let bytes = len(&codec::encode(&Stored::V1(record)));
+        let bytes = Bytes::of(&codec::encode(&Stored::V1(record)));
         self.delete(tables::ended(job));
         self.delete(tables::spec(job));
         self.forget_call(record);

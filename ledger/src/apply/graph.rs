@@ -5,7 +5,7 @@ use crate::{
         Outcome,
         job::{NewJob, Placement},
         request::{self, Seen},
-        transaction::{Transaction, len},
+        transaction::Transaction,
     },
     codec,
     command::{GraphSpec, SubmitGraph},
@@ -16,6 +16,7 @@ use crate::{
     record::Stored,
     reply::{Refusal, Reply},
     spec::{After, JobSpec, check::SpecFault},
+    units::{Bytes, to_u64},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -31,9 +32,9 @@ impl<R: Records> Transaction<'_, R> {
             return Err(Refusal::LedgerIsFull);
         }
         let widest_ids = [JobId(u128::MAX); GRAPH_JOBS_MAX];
-        let bytes = jobs.iter().map(|job| len(&codec::encode(&Stored::V1(job.with_ids(&widest_ids)))).0).sum();
+        let bytes = jobs.iter().map(|job| Bytes::of(&codec::encode(&Stored::V1(job.with_ids(&widest_ids)))).0).sum();
         self.check_room_for_all(&jobs.iter().map(|job| &job.spec).collect::<Vec<_>>(), bytes)?;
-        let added = Usage { jobs: u64::try_from(jobs.len()).expect("a length fits 64 bits"), bytes };
+        let added = Usage { jobs: to_u64(jobs.len()), bytes };
         self.check_quota(request.principal, added, false)?;
 
         let mut ids = Vec::new();

@@ -4,7 +4,7 @@ use crate::{
     apply::{
         Outcome,
         request::{self, Seen},
-        transaction::{Transaction, len},
+        transaction::Transaction,
     },
     codec,
     command::{Request, Submit},
@@ -21,7 +21,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::{JobSpec, Restart, check::within},
     tables,
-    units::{Bytes, Millis},
+    units::{Bytes, Millis, to_u64},
 };
 
 /// What a new job is made of.
@@ -127,8 +127,9 @@ impl<R: Records> Transaction<'_, R> {
         let NewJob { request, submitter, digest, spec, bytes, seed, retry_of, extras } = new;
         let job = request.id;
         let is_step = spec.is_step_of_run() || extras.as_ref().is_some_and(|extras| extras.step_of.is_some());
-        self.check_room(job, &spec, len(&bytes), is_step)?;
-        let is_counted = self.check_quota(submitter, Usage { jobs: 1, bytes: len(&bytes).0 }, is_step)?;
+        let size = Bytes::of(&bytes);
+        self.check_room(job, &spec, size, is_step)?;
+        let is_counted = self.check_quota(submitter, Usage { jobs: 1, bytes: size.0 }, is_step)?;
         let session = spec.tty.as_ref().map(|tty| self.hot().new_session(tty, submitter));
         let mut record = JobRecord::fresh(request, spec, extras, seed, self.now());
         if self.hot().defect.is(Defect::AbilityForgotten) {
@@ -142,8 +143,8 @@ impl<R: Records> Transaction<'_, R> {
         if session.is_some() {
             record.extras.get_or_insert_default().session = session;
         }
-        record.kept_bytes = len(&bytes);
-        self.meta().live_bytes.0 += len(&bytes).0;
+        record.kept_bytes = size;
+        self.meta().live_bytes.0 += size.0;
         self.meta().order += 1;
         record.order = self.meta().order;
         record.first_event = self.happen(Event::JobSubmitted(job));
@@ -236,8 +237,7 @@ pub(crate) const fn check_kind(fits: bool) -> Result<(), Refusal> {
 
 /// Checks what was said with a cancellation.
 pub(crate) fn check_reason(reason: Option<&str>) -> Result<(), Refusal> {
-    let bytes = u64::try_from(reason.map_or(0, str::len)).expect("a length fits 64 bits");
-    within(Limit::ReasonBytes, bytes).map_err(Refusal::SpecIsInvalid)
+    within(Limit::ReasonBytes, to_u64(reason.map_or(0, str::len))).map_err(Refusal::SpecIsInvalid)
 }
 
 impl JobSpec {

@@ -4,7 +4,7 @@ use crate::{
     apply::{
         Outcome,
         request::{self, Digest, Seen},
-        transaction::{Transaction, len},
+        transaction::Transaction,
     },
     codec,
     command::{ChangeState, Request, StateChange},
@@ -18,6 +18,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::JobSpec,
     tables,
+    units::to_u64,
 };
 
 /// Bytes of one message in the record of a key. They count like a state.
@@ -178,7 +179,7 @@ impl<R: Records> Transaction<'_, R> {
     fn save_key(&mut self, name: FunctionKey<'_>, record: KeyRecord) {
         match record.calls == 0 && record.version_bytes.is_empty() {
             true => {
-                let messages = u64::try_from(record.messages.len()).expect("there are a few");
+                let messages = to_u64(record.messages.len());
                 self.meta().state_bytes.0 -= messages * MESSAGE_BYTES;
                 self.delete(tables::function_key(name));
             }
@@ -192,7 +193,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         known.version += 1;
         known.changed_at = self.now();
-        known.state_bytes = state.as_ref().map(|state| len(state).0);
+        known.state_bytes = state.as_ref().map(|state| to_u64(state.len()));
         let stored = self.put(tables::state(name, known.version), StateRecord { at: known.changed_at, from, state });
         self.meta().state_bytes.0 += stored.0;
         known.version_bytes.push(stored);

@@ -16,6 +16,7 @@ use crate::{
     limits::{Limit, RESERVED_LABEL_PREFIX},
     reply::{Refusal, Reply},
     spec::check::{self, SpecFault, within},
+    units::to_u64,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -37,7 +38,7 @@ impl<R: Records> Transaction<'_, R> {
         // A later registration may bring more: a node is not kept out by what operators say of it.
         let (labels, already) = (record.labels_in_force().len(), in_force);
         if labels > already {
-            within(Limit::Labels, check::len(labels)).map_err(Refusal::SpecIsInvalid)?;
+            within(Limit::Labels, to_u64(labels)).map_err(Refusal::SpecIsInvalid)?;
         }
         if record.operator_labels != before {
             // Who waits for this node may not fit it any more; if it does, it reserves it again when overtaken.

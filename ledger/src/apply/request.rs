@@ -10,9 +10,9 @@ use crate::{
     limits::{DEDUP_WINDOW, Limit, REQUEST_AHEAD_MAX},
     record::RequestRecord,
     reply::{Refusal, Reply},
-    spec::check::{between, len},
+    spec::check::between,
     tables,
-    units::Millis,
+    units::{Millis, to_u64},
 };
 
 /// 128 bits of blake3: what tells two requests or keys apart.
@@ -101,7 +101,7 @@ impl<R: Records> Transaction<'_, R> {
 
 /// Checks the client's own name for a request.
 pub(crate) fn check_key(request: &Request) -> Result<(), Refusal> {
-    let bytes = request.key.as_ref().map(|key| len(key.len()));
+    let bytes = request.key.as_ref().map(|key| to_u64(key.len()));
     between(Limit::IdempotencyKeyBytes, 1, bytes).map_err(Refusal::SpecIsInvalid)
 }
 

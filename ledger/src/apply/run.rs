@@ -10,7 +10,7 @@ use crate::{
         job::{NewJob, Placement},
         request::Digest,
         retry::Repetition,
-        transaction::{Transaction, len},
+        transaction::Transaction,
     },
     codec,
     command::Request,
@@ -24,6 +24,7 @@ use crate::{
     run::{Next, PlannedStep, RunProgress, RunStepState, StepProgress},
     spec::{JobSpec, When},
     tables,
+    units::Bytes,
 };
 
 /// Why a step was cancelled, for its history.
@@ -41,7 +42,7 @@ pub(super) struct NewRun {
 impl NewRun {
     /// At least the bytes that it adds to those of live jobs.
     pub(super) fn bytes(&self) -> u64 {
-        len(&codec::encode(&Stored::V1(&self.spec))).0 + len(&codec::encode(&Stored::V1(&self.plan))).0
+        Bytes::of(&codec::encode(&Stored::V1(&self.spec))).0 + Bytes::of(&codec::encode(&Stored::V1(&self.plan))).0
     }
 }
 

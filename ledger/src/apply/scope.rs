@@ -8,7 +8,7 @@ use std::iter::successors;
 use quorla_api::DefinitionChange;
 
 use crate::{
-    apply::transaction::{Transaction, len},
+    apply::transaction::Transaction,
     codec,
     command::{Command, DefinitionCommand, RequestStep},
     definition::{Template, VersionRecord},
@@ -20,6 +20,7 @@ use crate::{
     spec::JobSpec,
     tables,
     token::{TokenLimits, TokenRefusal},
+    units::Bytes,
 };
 
 /// Steps may take a submitter to this multiple of its quota, because the jobs that request them can't end without (R44).
@@ -82,7 +83,7 @@ impl<R: Records> Transaction<'_, R> {
             if let Some(max) = limits.live_jobs_max.filter(|max| added > *max) {
                 return Err(TokenRefusal::JobsExceedQuota { live: self.hot().usage_of(submitter).jobs, added, max });
             }
-            let added = len(&codec::encode(&step.spec)).0;
+            let added = Bytes::of(&codec::encode(&step.spec)).0;
             if let Some(max) = limits.live_bytes_max.filter(|max| added > *max) {
                 return Err(TokenRefusal::BytesExceedQuota { live: self.hot().usage_of(submitter).bytes, added, max });
             }

@@ -13,9 +13,10 @@ use crate::{
     limits::{SEALED_KEY_BYTES_MAX, SEALED_SECRET_BYTES_MAX, SECRETS_MAX},
     reply::{Refusal, Reply},
     secret::{FormerKey, KeyringRecord, Sealed, SecretCommand, SecretOutcome, SecretRecord, SecretRefusal},
-    spec::check::{self, len},
+    spec::check,
     tables::{self, KEYRING, Key},
     trust::RootState,
+    units::to_u64,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -117,7 +118,7 @@ pub(crate) fn check(command: &SecretCommand) -> Result<(), Refusal> {
         }
         SecretCommand::HandOverKeys(keys) => {
             // At most one for each secret, and that of the active root.
-            let fits = len(keys.len()) <= u64::from(SECRETS_MAX) + 1
+            let fits = to_u64(keys.len()) <= u64::from(SECRETS_MAX) + 1
                 && keys.iter().all(|former| former.key.bytes.len() <= SEALED_KEY_BYTES_MAX);
             if fits { Ok(()) } else { Err(Refusal::CommandIsTooLarge) }
         }

@@ -11,7 +11,7 @@ use crate::{
         after::check_waits_for_none,
         job::{NewJob, Placement, check_kind},
         request::{self, Digest, Seen},
-        transaction::{Transaction, len},
+        transaction::Transaction,
     },
     codec,
     command::{AwaitSteps, RequestStep},
@@ -296,7 +296,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// Takes the job that did a step before out of the tree. It stays as one that ended by itself.
     fn replace_step(&mut self, list: &mut StepList, mut former: JobRecord, by: JobId) {
-        let stored = len(&codec::encode(&Stored::V1(&former))).0 + former.kept_bytes.0;
+        let stored = Bytes::of(&codec::encode(&Stored::V1(&former))).0 + former.kept_bytes.0;
         if let Some((id, own)) = self.steps_held_by(&former) {
             list.bytes.0 -= own.bytes.0;
             self.put(tables::step_list(id), StepList { holder: by, ..own });

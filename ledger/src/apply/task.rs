@@ -3,10 +3,7 @@
 //! A task has a record from its first attempt on (or from its own cancellation); its array counts it before and after.
 
 use crate::{
-    apply::{
-        Outcome,
-        transaction::{Transaction, len},
-    },
+    apply::{Outcome, transaction::Transaction},
     array::{self, ArrayProgress, ArrayState, TaskPage, TaskRecord},
     command::Assign,
     event::Event,
@@ -130,7 +127,7 @@ impl<R: Records> Transaction<'_, R> {
     /// What of an attempt's output its array may still keep: beyond its budget, and that of all arrays, only the size.
     pub(crate) fn within_budget(&self, task: JobId, tails: Tails) -> Tails {
         let Some(array) = task.of_task().and_then(|(array, _)| self.hot().arrays.find(array)) else { return tails };
-        let bytes = len(&tails.stdout.bytes).0 + len(&tails.stderr.bytes).0;
+        let bytes = Bytes::of(&tails.stdout.bytes).0 + Bytes::of(&tails.stderr.bytes).0;
         let (own, all) = (array.progress.tail_bytes.0, self.hot().arrays.tail_bytes());
         if own + bytes <= ARRAY_OUTPUT_BYTES_MAX && all + bytes <= LIVE_ARRAY_OUTPUT_BYTES_MAX {
             return tails;
@@ -217,6 +214,6 @@ impl Tail {
     /// The same with its size only.
     #[must_use]
     pub fn without_bytes(self) -> Self {
-        Self { dropped: Bytes(self.dropped.0.saturating_add(len(&self.bytes).0)), bytes: Vec::new() }
+        Self { dropped: Bytes(self.dropped.0.saturating_add(Bytes::of(&self.bytes).0)), bytes: Vec::new() }
     }
 }

@@ -17,7 +17,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::JobSpec,
     tables::{self, Key, META},
-    units::{Bytes, Millis},
+    units::{Bytes, Millis, to_u64},
 };
 
 /// Room for an entry's values, as a multiple of its own size. Most commands write several records.
@@ -109,8 +109,7 @@ impl<'l, R: Records> Transaction<'l, R> {
 
     /// The sequence of the next event.
     pub(crate) fn event_sequence(&self) -> u64 {
-        let before = u64::try_from(self.events.len()).expect("a length fits 64 bits");
-        self.ledger.meta.event_next + before
+        self.ledger.meta.event_next + to_u64(self.events.len())
     }
 
     pub(crate) fn exists(&self, key: &[u8]) -> bool {
@@ -235,7 +234,7 @@ impl<'l, R: Records> Transaction<'l, R> {
             return;
         }
         let events = std::mem::take(&mut self.events);
-        let count = u64::try_from(events.len()).expect("a length fits 64 bits");
+        let count = to_u64(events.len());
         let page = EventPage { first: self.ledger.meta.event_next, at: self.now(), events };
         let bytes = self.put(tables::event_page(page.first), &page);
         let meta = self.meta();
@@ -270,10 +269,6 @@ fn decode<T: DeserializeOwned>(key: &[u8], bytes: &[u8]) -> T {
 }
 
 fn cover(covered: &mut Vec<u8>, part: &[u8]) {
-    covered.extend_from_slice(&len(part).0.to_le_bytes());
+    covered.extend_from_slice(&to_u64(part.len()).to_le_bytes());
     covered.extend_from_slice(part);
-}
-
-pub(crate) fn len(bytes: &[u8]) -> Bytes {
-    Bytes(u64::try_from(bytes.len()).expect("a length fits 64 bits"))
 }

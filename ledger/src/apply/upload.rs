@@ -14,9 +14,9 @@ use crate::{
         UPLOADS_OF_ONE_MAX,
     },
     reply::{Refusal, Reply},
-    spec::check::{SpecFault, len, no_nul, within},
+    spec::check::{SpecFault, no_nul, within},
     tables,
-    units::{Bytes, Millis},
+    units::{Bytes, Millis, to_u64},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -41,7 +41,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         let count = u32::try_from(put.items.len()).expect("bounded above");
         within(Limit::Tasks, u64::from(upload.items) + u64::from(count)).map_err(Refusal::SpecIsInvalid)?;
-        let bytes: u64 = put.items.iter().map(|item| len(item.len())).sum();
+        let bytes: u64 = put.items.iter().map(|item| to_u64(item.len())).sum();
         within(Limit::ItemsBytes, upload.bytes.0 + bytes).map_err(Refusal::SpecIsInvalid)?;
         if self.live_bytes().0 + bytes > LIVE_BYTES_MAX {
             return Err(Refusal::LedgerIsFull);
@@ -125,7 +125,7 @@ impl<R: Records> Transaction<'_, R> {
             bytes += self.put(tables::items(put.upload, block), items).0;
         }
         self.meta().live_bytes.0 += bytes;
-        let longest = put.items.iter().map(|item| len(item.len())).max().unwrap_or(0);
+        let longest = put.items.iter().map(|item| to_u64(item.len())).max().unwrap_or(0);
         let longest = u32::try_from(longest).expect("an item is bounded");
         upload.items += u32::try_from(put.items.len()).expect("bounded above");
         upload.bytes.0 += bytes;
@@ -165,10 +165,10 @@ fn check_items(put: &PutItems) -> Result<(), SpecFault> {
     if put.items.is_empty() || !put.first.is_multiple_of(ITEMS_PER_BLOCK) {
         return Err(SpecFault::TasksAreEmpty);
     }
-    within(Limit::ItemsAtOnce, len(put.items.len()))?;
-    within(Limit::ItemsAtOnceBytes, put.items.iter().map(|item| len(item.len())).sum())?;
+    within(Limit::ItemsAtOnce, to_u64(put.items.len()))?;
+    within(Limit::ItemsAtOnceBytes, put.items.iter().map(|item| to_u64(item.len())).sum())?;
     put.items.iter().try_for_each(|item| {
-        within(Limit::ItemBytes, len(item.len()))?;
+        within(Limit::ItemBytes, to_u64(item.len()))?;
         no_nul(item)
     })
 }

@@ -1,5 +1,7 @@
 //! A task's own command: `{}` in the array's becomes the task's item.
 
+use crate::units::to_u64;
+
 /// What stands for the item in a command.
 pub const PLACEHOLDER: &str = "{}";
 
@@ -16,7 +18,7 @@ pub fn widest(command: &[String], item_bytes_max: u32) -> u64 {
     let word = |word: &String| {
         let places = word.matches(PLACEHOLDER).count();
         let rest = word.len() - places * PLACEHOLDER.len() + 1;
-        let [places, rest] = [places, rest].map(|number| u64::try_from(number).expect("a length fits 64 bits"));
+        let [places, rest] = [places, rest].map(to_u64);
         rest + places * u64::from(item_bytes_max)
     };
     command.iter().map(word).sum()

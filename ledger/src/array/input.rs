@@ -3,6 +3,7 @@
 //! The input is JSON, so an item is written as a part of a text there, and `{}` outside of texts is an empty object.
 
 use super::PLACEHOLDER;
+use crate::units::to_u64;
 
 /// What the longest character of an item becomes: `\u` and four digits.
 const ESCAPED_BYTES_MAX: u64 = 6;
@@ -27,8 +28,7 @@ pub(crate) fn expand_input(input: Vec<u8>, item: &str) -> Vec<u8> {
 
 /// Bytes that no input exceeds which items of so many bytes give.
 pub(crate) fn widest_input(input: &[u8], item_bytes_max: u32) -> u64 {
-    let [places, input] =
-        [places(input).len(), input.len()].map(|len| u64::try_from(len).expect("a length fits 64 bits"));
+    let [places, input] = [places(input).len(), input.len()].map(to_u64);
     input + places * ESCAPED_BYTES_MAX * u64::from(item_bytes_max)
 }
 

@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Backoff, Constraint, JobSpec, LabelRule};
-use crate::limits::{AFTER_MAX, CPU_LIMIT_MILLI_MIN, Limit, MEMORY_LIMIT_BYTES_MIN, OPEN_FILES_LIMIT_MIN};
+use crate::{
+    limits::{AFTER_MAX, CPU_LIMIT_MILLI_MIN, Limit, MEMORY_LIMIT_BYTES_MIN, OPEN_FILES_LIMIT_MIN},
+    units::to_u64,
+};
 
 /// Why a specification is refused, whatever the state of the ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,7 +91,7 @@ impl JobSpec {
         self.check_command()?;
         self.check_environment()?;
         quorla_api::check_job_secrets(&self.secrets, &self.env).map_err(|_| SpecFault::SecretsAreInvalid)?;
-        within(Limit::StdinBytes, len(self.stdin.len()))?;
+        within(Limit::StdinBytes, to_u64(self.stdin.len()))?;
         self.check_demand()?;
         self.check_limits()?;
         self.check_retry()?;
@@ -115,14 +118,14 @@ impl JobSpec {
         if self.command.first().is_none_or(String::is_empty) {
             return Err(SpecFault::CommandIsEmpty);
         }
-        within(Limit::Arguments, len(self.command.len()))?;
-        within(Limit::ArgumentBytes, self.command.iter().map(|argument| len(argument.len()) + 1).sum())?;
+        within(Limit::Arguments, to_u64(self.command.len()))?;
+        within(Limit::ArgumentBytes, self.command.iter().map(|argument| to_u64(argument.len()) + 1).sum())?;
         self.command.iter().try_for_each(|argument| no_nul(argument))
     }
 
     fn check_environment(&self) -> Checked {
-        within(Limit::EnvVars, len(self.env.len()))?;
-        within(Limit::EnvBytes, self.env.iter().map(|(key, value)| len(key.len() + value.len()) + 2).sum())?;
+        within(Limit::EnvVars, to_u64(self.env.len()))?;
+        within(Limit::EnvBytes, self.env.iter().map(|(key, value)| to_u64(key.len() + value.len()) + 2).sum())?;
         for (variable, value) in &self.env {
             key(variable)?;
             no_nul(value)?;
@@ -133,7 +136,7 @@ impl JobSpec {
         let Some(path) = &self.working_directory else {
             return Ok(());
         };
-        within(Limit::PathBytes, len(path.len()))?;
+        within(Limit::PathBytes, to_u64(path.len()))?;
         no_nul(path)?;
         if path.starts_with('/') { Ok(()) } else { Err(SpecFault::PathIsRelative(path.clone())) }
     }
@@ -143,7 +146,7 @@ impl JobSpec {
             return Err(SpecFault::SlotsAreZero);
         }
         within(Limit::Slots, u64::from(self.demand.resources.slots))?;
-        within(Limit::Constraints, len(self.demand.constraints.len()))?;
+        within(Limit::Constraints, to_u64(self.demand.constraints.len()))?;
         self.demand.constraints.iter().try_for_each(constraint)?;
         self.check_function()?;
         // Different demands stay in memory, up to `DEMANDS_MAX` of them.
@@ -161,7 +164,7 @@ impl JobSpec {
         let Some(user) = &self.run_as else {
             return Ok(());
         };
-        within(Limit::UserBytes, len(user.len()))?;
+        within(Limit::UserBytes, to_u64(user.len()))?;
         if user.is_empty() || user.contains('\0') { Err(SpecFault::UserIsInvalid(user.clone())) } else { Ok(()) }
     }
 
@@ -171,7 +174,7 @@ impl JobSpec {
         }
         within(Limit::Attempts, u64::from(self.retry.attempts_max))?;
         within(Limit::JitterPercent, u64::from(self.retry.jitter_percent))?;
-        within(Limit::RetryableExitCodes, len(self.retry.retryable_exit_codes.len()))
+        within(Limit::RetryableExitCodes, to_u64(self.retry.retryable_exit_codes.len()))
     }
 
     fn check_spans(&self) -> Checked {
@@ -190,12 +193,12 @@ impl JobSpec {
 /// # Errors
 /// The first fault found.
 pub fn labels(labels: &BTreeMap<String, String>) -> Checked {
-    within(Limit::Labels, len(labels.len()))?;
+    within(Limit::Labels, to_u64(labels.len()))?;
     for (label, value) in labels {
         key(label)?;
         no_nul(value)?;
-        within(Limit::LabelBytes, len(label.len()))?;
-        within(Limit::LabelBytes, len(value.len()))?;
+        within(Limit::LabelBytes, to_u64(label.len()))?;
+        within(Limit::LabelBytes, to_u64(value.len()))?;
     }
     Ok(())
 }
@@ -205,7 +208,7 @@ pub fn labels(labels: &BTreeMap<String, String>) -> Checked {
 /// # Errors
 /// The first fault found.
 pub fn name(name: &str) -> Checked {
-    within(Limit::NameBytes, len(name.len()))?;
+    within(Limit::NameBytes, to_u64(name.len()))?;
     let allowed = |c: char| c.is_alphanumeric() || "._-/: ".contains(c);
     if name.is_empty() || !name.chars().all(allowed) {
         return Err(SpecFault::NameIsInvalid(name.to_owned()));
@@ -231,14 +234,14 @@ pub(crate) fn between(limit: Limit, least: u64, actual: Option<u64>) -> Checked 
 
 fn constraint(constraint: &Constraint) -> Checked {
     key(&constraint.label)?;
-    within(Limit::LabelBytes, len(constraint.label.len()))?;
+    within(Limit::LabelBytes, to_u64(constraint.label.len()))?;
     let values = values(constraint);
-    within(Limit::ConstraintValues, len(values.len()))?;
-    values.iter().try_for_each(|value| within(Limit::LabelBytes, len(value.len())))
+    within(Limit::ConstraintValues, to_u64(values.len()))?;
+    values.iter().try_for_each(|value| within(Limit::LabelBytes, to_u64(value.len())))
 }
 
 fn constraint_bytes(constraint: &Constraint) -> u64 {
-    len(constraint.label.len()) + values(constraint).iter().map(|value| len(value.len())).sum::<u64>()
+    to_u64(constraint.label.len()) + values(constraint).iter().map(|value| to_u64(value.len())).sum::<u64>()
 }
 
 fn values(constraint: &Constraint) -> &[String] {
@@ -255,8 +258,4 @@ fn key(key: &str) -> Checked {
 
 pub(crate) fn no_nul(text: &str) -> Checked {
     if text.contains('\0') { Err(SpecFault::HasNul) } else { Ok(()) }
-}
-
-pub(crate) fn len(len: usize) -> u64 {
-    u64::try_from(len).expect("a length fits 64 bits")
 }

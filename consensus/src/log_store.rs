@@ -21,6 +21,7 @@ mod cache;
 mod database;
 mod last_write;
 mod mark;
+mod padding;
 mod record;
 mod writer;
 

@@ -197,7 +197,7 @@ impl Drop for LogDatabase {
     }
 }
 
-fn options(buffers: &WriteBufferManager) -> Options {
+pub(super) fn options(buffers: &WriteBufferManager) -> Options {
     let mut options = Options::default();
     options.create_if_missing(true);
     options.set_compression_type(DBCompressionType::None);

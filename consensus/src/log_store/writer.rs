@@ -17,6 +17,7 @@ use tokio::sync::oneshot;
 use super::database::Progress;
 use super::last_write::LastWrite;
 use super::mark::{GroupMark, MarkFile};
+use super::padding::Padding;
 use crate::fatal::FatalSignal;
 use crate::keys::GroupId;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
@@ -62,6 +63,7 @@ struct Thread {
     fatal: FatalSignal,
     directory: PathBuf,
     last_write: LastWrite,
+    padding: Padding,
     receiver: Receiver<Job>,
     durable: BTreeMap<u16, GroupMark>,
     failed: bool,
@@ -77,7 +79,9 @@ impl Writer {
     ) -> Self {
         let (sender, receiver) = sync_channel(JOBS_QUEUED_MAX);
         let durable = BTreeMap::new();
-        let thread = Thread { rocks, progress, fatal, directory, last_write, receiver, durable, failed: false };
+        let padding = Padding::new(rocks.path());
+        let thread =
+            Thread { rocks, progress, fatal, directory, last_write, padding, receiver, durable, failed: false };
         Self { sender, state: Mutex::new(State::Unstarted(Box::new(thread))) }
     }
 
@@ -206,6 +210,7 @@ impl Thread {
     }
 
     fn write(&mut self, mut pending: PendingBatch) {
+        let bytes = pending.bytes();
         let result = if self.failed { Err(self.refusal()) } else { pending.commit(&self.rocks, &self.directory) };
         match &result {
             Ok(()) => self.note(&pending),
@@ -213,6 +218,9 @@ impl Thread {
             Err(_) => {}
         }
         pending.report(&result);
+        if !self.failed {
+            self.padding.after_write(bytes);
+        }
     }
 
     /// Records what has just become durable, before the writes are acknowledged.

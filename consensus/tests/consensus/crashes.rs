@@ -13,7 +13,7 @@ use quorla_ledger::ids::StorageId;
 
 use crate::cluster::{Node, fast, key};
 use crate::commands;
-use crate::files::cut_newest_log;
+use crate::files::{cut_newest_log, newest_log};
 
 const CHILD: &str = "QUORLA_TEST_CRASH_CHILD";
 
@@ -102,6 +102,25 @@ async fn a_log_that_lost_its_newest_entries_since_a_crash_is_noticed() {
     assert!(!run_child(root.path(), "log.appended=abort@60").success());
     let data = root.path().join("data");
     cut_newest_log(&data, 300);
+    let refused = DataDirectory::open(&data).and_then(Storage::open).unwrap_err();
+    assert!(matches!(refused, StartError::LogLost { .. }), "{refused}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_crash_with_a_padded_log_loses_nothing() {
+    check("log.appended", &[200, 300]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_padded_log_whose_newest_entries_became_zeros_again_is_noticed() {
+    let root = tempfile::tempdir().unwrap();
+    assert!(!run_child(root.path(), "log.appended=abort@200").success());
+    let data = root.path().join("data");
+    let (log, records_end) = newest_log(&data);
+    let mut bytes = std::fs::read(&log).unwrap();
+    assert!(bytes.len() > records_end + 4096, "the log is padded");
+    bytes[records_end - 1_000..].fill(0);
+    std::fs::write(&log, bytes).unwrap();
     let refused = DataDirectory::open(&data).and_then(Storage::open).unwrap_err();
     assert!(matches!(refused, StartError::LogLost { .. }), "{refused}");
 }

@@ -3,8 +3,8 @@
 //! A write that makes a file longer takes longer to sync, because the file system must also store the new length.
 //! RocksDB avoids that by reusing old WAL files, but after each start it has none until it has filled two new ones.
 //!
-//! This relies on two things, which the tests check: RocksDB writes at its own position and not at the end of the
-//! file, and it skips zeros when it reads the file.
+//! This relies on three things, which the tests check. RocksDB writes at its own position and not at the end of the
+//! file. It skips zeros when it reads the file. And it continues with the next file if a padding was cut short.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
@@ -12,13 +12,15 @@ use std::path::{Path, PathBuf};
 
 /// Writes between two paddings. The first sync after a padding is slow, because the file has grown.
 const WRITES_PER_PADDING: u32 = 128;
-/// If these writes have more bytes, the file is not padded: they will soon have filled the two new files.
+/// No padding if the last [`WRITES_PER_PADDING`] writes exceed this size: at that rate, RocksDB soon reuses files.
+/// This limits one padding to about 2 MiB.
 const WRITTEN_BYTES_MAX: usize = 1 << 20;
-/// RocksDB reads a WAL in blocks of this size. If the last block is not whole, it may take the zeros for a torn record.
+/// RocksDB reads a WAL in blocks of this size. A padding ends with a whole block, because RocksDB reports one to six
+/// bytes after the last record of a shorter block as a truncated header.
 const BLOCK_BYTES: usize = 32 << 10;
-/// What RocksDB writes in front of each batch.
+/// The size of the header that RocksDB writes in front of each batch.
 const HEADER_BYTES: usize = 11;
-/// One page. Linux may cache a larger write as one piece, and then syncs small changes of that piece more slowly.
+/// Zeros are written page by page: Linux may cache a larger write as one large folio, which slows later syncs down.
 const ZEROS: [u8; 4096] = [0; 4096];
 
 /// Keeps a new WAL file longer than its records.
@@ -35,6 +37,7 @@ pub(super) struct Padding {
 
 struct Wal {
     path: PathBuf,
+    /// Reused files get no padding. They are about as long as their new content, so most zeros would never be used.
     is_reused: bool,
     /// About where the records end. If this is wrong, syncs are slower, but no record is harmed.
     records_end: usize,
@@ -52,7 +55,7 @@ impl Padding {
         if self.writes < WRITES_PER_PADDING {
             return;
         }
-        // The log works without padding. If the disk is full or broken, the log's next write fails and reports it.
+        // Padding only saves time, so a failure is not fatal. RocksDB reports the failures of its own writes.
         if let Err(error) = self.pad() {
             tracing::debug!(%error, directory = %self.directory.display(), "could not pad the write-ahead log");
         }
@@ -60,15 +63,15 @@ impl Padding {
         self.bytes = 0;
     }
 
-    /// Makes room for twice as many bytes as the last writes had.
+    /// Pads a new file, so that twice the bytes of the counted writes fit after its records.
     fn pad(&mut self) -> io::Result<()> {
         let path = newest_wal(&self.directory)?;
-        // R2: a file that is opened for appending can't overwrite a record.
+        // I1: in append mode, the zeros can't overwrite a record.
         let mut file = OpenOptions::new().append(true).open(&path)?;
         let length = usize::try_from(file.metadata()?.len()).map_err(io::Error::other)?;
         let room = 2 * self.bytes;
         self.wal.take_if(|wal| wal.path != path);
-        // A file that has just appeared, and is much longer than the last writes, is an old one.
+        // A new file holds at most the counted writes, so a much longer one is reused. A wrong guess only costs time.
         let wal = self.wal.get_or_insert(Wal { path, is_reused: length > room, records_end: 0 });
         wal.records_end = length.min(wal.records_end + self.bytes);
         if wal.is_reused || self.bytes > WRITTEN_BYTES_MAX {
@@ -173,6 +176,7 @@ mod tests {
         assert_eq!(log.write(WRITES_PER_PADDING, 300).writes, WRITES_PER_PADDING);
         assert_eq!(log.write(20 * WRITES_PER_PADDING, 300).writes, 0);
         assert!(log.length() < 1 << 20, "{}", log.length());
+        assert_eq!(log.length() % u64::try_from(BLOCK_BYTES).unwrap(), 0);
     }
 
     #[test]

@@ -106,19 +106,29 @@ async fn a_log_that_lost_its_newest_entries_since_a_crash_is_noticed() {
     assert!(matches!(refused, StartError::LogLost { .. }), "{refused}");
 }
 
+fn crashed_with_a_padded_log() -> tempfile::TempDir {
+    let root = tempfile::tempdir().unwrap();
+    assert!(!run_child(root.path(), "log.appended=abort@200").success());
+    let (log, records_end) = newest_log(&root.path().join("data"));
+    assert!(std::fs::read(log).unwrap().len() > records_end + 4096, "the log is padded");
+    root
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_crash_with_a_padded_log_loses_nothing() {
-    check("log.appended", &[200, 300]).await;
+    let root = crashed_with_a_padded_log();
+    let node = start(&root.path().join("data")).await;
+    let known = acknowledged(root.path());
+    assert!(known.len() > 150 && known.iter().all(|number| node.has(*number)), "I1: {known:?}");
+    node.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_padded_log_whose_newest_entries_became_zeros_again_is_noticed() {
-    let root = tempfile::tempdir().unwrap();
-    assert!(!run_child(root.path(), "log.appended=abort@200").success());
+    let root = crashed_with_a_padded_log();
     let data = root.path().join("data");
     let (log, records_end) = newest_log(&data);
     let mut bytes = std::fs::read(&log).unwrap();
-    assert!(bytes.len() > records_end + 4096, "the log is padded");
     bytes[records_end - 1_000..].fill(0);
     std::fs::write(&log, bytes).unwrap();
     let refused = DataDirectory::open(&data).and_then(Storage::open).unwrap_err();

@@ -44,7 +44,7 @@ pub enum LogDatabaseError {
         /// The cause.
         source: io::Error,
     },
-    /// The log reaches less far than its durable mark: entries or a vote are gone (R2).
+    /// The log has a gap, or reaches less far than its durable mark: entries or a vote are gone (R2).
     #[error("the log at {path} lost what was durable: {loss}")]
     Lost {
         /// Where it lies.
@@ -102,11 +102,9 @@ impl Progress {
 
     /// Counts an entry that the log holds as it is opened, as if it was appended: snapshots come by bytes of log (R6), and a
     /// node that restarts often would never reach them otherwise.
-    fn count_present(&self, key: &[u8], value: &[u8]) {
-        if let Some(group) = keys::group_of_entry(key) {
-            let bytes = u64::try_from(value.len()).expect("a length fits 64 bits");
-            self.group(group).appended_bytes.fetch_add(bytes, Ordering::Relaxed);
-        }
+    fn count_present(&self, group: GroupId, value: &[u8]) {
+        let bytes = u64::try_from(value.len()).expect("a length fits 64 bits");
+        self.group(group).appended_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
     /// Takes the commit points that are to be saved with the next write.
@@ -119,7 +117,7 @@ impl LogDatabase {
     /// Opens or creates the log below `path` and compares it with its mark.
     ///
     /// # Errors
-    /// When it can't be read, is damaged, or reaches less far than its mark (R2).
+    /// When it can't be read, is damaged, has a gap, or reaches less far than its mark (R2).
     pub fn open(path: &Path, buffers: &WriteBufferManager, fatal: FatalSignal) -> Result<Arc<Self>, LogDatabaseError> {
         let mark_error = |source| LogDatabaseError::Mark { path: path.to_path_buf(), source };
         let unreadable = |source| LogDatabaseError::Unreadable { path: path.to_path_buf(), source };
@@ -129,8 +127,7 @@ impl LogDatabase {
         let rocks_path = path.join("rocks");
         let rocks = DB::open(&options(buffers), &rocks_path).map_err(|error| open_error(path, &error))?;
         let shared = Arc::new(Progress::default());
-        let counted = read_all(&rocks, |key, value| shared.count_present(key, value));
-        counted.map_err(|error| open_error(path, &error))?;
+        check_entries(&rocks, path, &shared)?;
         assert_effective_options(&rocks_path)?;
         let rocks = Arc::new(rocks);
         let last_known = last_write.sequence();
@@ -195,6 +192,25 @@ impl Drop for LogDatabase {
     fn drop(&mut self) {
         self.writer.abandon();
     }
+}
+
+/// Reads all entries, counts their bytes, and refuses a log with a gap (R2).
+///
+/// RocksDB skips zeros in a WAL file. If a disk has lost a write there but kept later ones, the mark does not show it.
+fn check_entries(rocks: &DB, path: &Path, progress: &Progress) -> Result<(), LogDatabaseError> {
+    let mut last_index = HashMap::new();
+    let mut gap = None;
+    let read = read_all(rocks, |key, value| {
+        let Some((group, index)) = keys::entry_of(key) else { return };
+        progress.count_present(group, value);
+        if let Some(previous) = last_index.insert(group, index)
+            && previous + 1 != index
+        {
+            gap.get_or_insert_with(|| format!("entry {previous} is followed by entry {index}"));
+        }
+    });
+    read.map_err(|error| open_error(path, &error))?;
+    gap.map_or(Ok(()), |loss| Err(LogDatabaseError::Lost { path: path.to_path_buf(), loss }))
 }
 
 pub(super) fn options(buffers: &WriteBufferManager) -> Options {
@@ -278,10 +294,28 @@ fn assert_effective_options(path: &Path) -> Result<(), LogDatabaseError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::log_store::padding::{BLOCK_BYTES, newest_wal};
 
     #[test]
     fn the_limit_of_open_files_follows_that_of_the_process() {
         assert_eq!([Some(1_024), Some(65_536), None].map(open_files_max), [256, 8_192, i32::MAX]);
+    }
+
+    #[test]
+    fn a_log_with_a_block_of_zeros_between_its_entries_is_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        let buffers = WriteBufferManager::new_write_buffer_manager(64 << 20, false);
+        let rocks = DB::open(&options(&buffers), directory.path().join("rocks")).unwrap();
+        // With its headers, each write takes 1 KiB. No entry spans two blocks, so RocksDB reports no corruption.
+        (0..96).for_each(|index| rocks.put(keys::entry(GroupId(0), index), [1; 986]).unwrap());
+        let wal = newest_wal(rocks.path()).unwrap();
+        drop(rocks);
+        let mut bytes = std::fs::read(&wal).unwrap();
+        bytes[BLOCK_BYTES..2 * BLOCK_BYTES].fill(0);
+        std::fs::write(&wal, bytes).unwrap();
+        let opened = LogDatabase::open(directory.path(), &buffers, FatalSignal::default());
+        let Err(LogDatabaseError::Lost { loss, .. }) = opened else { panic!("the gap is not noticed") };
+        assert_eq!(loss, "entry 31 is followed by entry 64");
     }
 
     #[test]

@@ -17,7 +17,7 @@ const WRITES_PER_PADDING: u32 = 128;
 const WRITTEN_BYTES_MAX: usize = 1 << 20;
 /// RocksDB reads a WAL in blocks of this size. A padding ends with a whole block, because RocksDB reports one to six
 /// bytes after the last record of a shorter block as a truncated header.
-const BLOCK_BYTES: usize = 32 << 10;
+pub(super) const BLOCK_BYTES: usize = 32 << 10;
 /// The size of the header that RocksDB writes in front of each batch.
 const HEADER_BYTES: usize = 11;
 /// Zeros are written page by page: Linux may cache a larger write as one large folio, which slows later syncs down.
@@ -84,7 +84,7 @@ impl Padding {
 }
 
 /// The WAL file with the highest number: the one that RocksDB writes.
-fn newest_wal(directory: &Path) -> io::Result<PathBuf> {
+pub(super) fn newest_wal(directory: &Path) -> io::Result<PathBuf> {
     let numbered = fs::read_dir(directory)?.flatten().filter_map(|file| {
         let number: u64 = file.file_name().to_str()?.strip_suffix(".log")?.parse().ok()?;
         Some((number, file.path()))

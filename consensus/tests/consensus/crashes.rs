@@ -71,17 +71,26 @@ fn acknowledged(path: &Path) -> Vec<u64> {
     bytes.chunks_exact(8).map(|chunk| u64::from_le_bytes(chunk.try_into().unwrap())).collect()
 }
 
+/// Starts the child's node again, and looks for all that it had acknowledged.
+async fn assert_nothing_is_lost(path: &Path, crash: &str) {
+    let node = start(&path.join("data")).await;
+    let lost: Vec<u64> = acknowledged(path).into_iter().filter(|number| !node.has(*number)).collect();
+    assert!(lost.is_empty(), "I1: {lost:?} were acknowledged before {crash}");
+    node.stop().await;
+}
+
+fn assert_loss_is_noticed(data: &Path) {
+    let refused = DataDirectory::open(data).and_then(Storage::open).unwrap_err();
+    assert!(matches!(refused, StartError::LogLost { .. }), "{refused}");
+}
+
 /// Ends a process at the failpoint, several times on one directory, and looks for what it had acknowledged.
 async fn check(point: &str, passes: &[u64]) {
     let root = tempfile::tempdir().unwrap();
     for pass in passes {
         let status = run_child(root.path(), &format!("{point}=abort@{pass}"));
         assert!(!status.success(), "the child was to end at {point} ({pass})");
-        let node = start(&root.path().join("data")).await;
-        let known = acknowledged(root.path());
-        let lost: Vec<&u64> = known.iter().filter(|number| !node.has(**number)).collect();
-        assert!(lost.is_empty(), "I1: {lost:?} were acknowledged before {point} ({pass})");
-        node.stop().await;
+        assert_nothing_is_lost(root.path(), &format!("{point} ({pass})")).await;
     }
     assert!(!acknowledged(root.path()).is_empty());
 }
@@ -102,8 +111,7 @@ async fn a_log_that_lost_its_newest_entries_since_a_crash_is_noticed() {
     assert!(!run_child(root.path(), "log.appended=abort@60").success());
     let data = root.path().join("data");
     cut_newest_log(&data, 300);
-    let refused = DataDirectory::open(&data).and_then(Storage::open).unwrap_err();
-    assert!(matches!(refused, StartError::LogLost { .. }), "{refused}");
+    assert_loss_is_noticed(&data);
 }
 
 fn crashed_with_a_padded_log() -> tempfile::TempDir {
@@ -117,10 +125,8 @@ fn crashed_with_a_padded_log() -> tempfile::TempDir {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_crash_with_a_padded_log_loses_nothing() {
     let root = crashed_with_a_padded_log();
-    let node = start(&root.path().join("data")).await;
-    let known = acknowledged(root.path());
-    assert!(known.len() > 150 && known.iter().all(|number| node.has(*number)), "I1: {known:?}");
-    node.stop().await;
+    assert!(acknowledged(root.path()).len() > 150);
+    assert_nothing_is_lost(root.path(), "a crash with a padded log").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -131,8 +137,7 @@ async fn a_padded_log_whose_newest_entries_became_zeros_again_is_noticed() {
     let mut bytes = std::fs::read(&log).unwrap();
     bytes[records_end - 1_000..].fill(0);
     std::fs::write(&log, bytes).unwrap();
-    let refused = DataDirectory::open(&data).and_then(Storage::open).unwrap_err();
-    assert!(matches!(refused, StartError::LogLost { .. }), "{refused}");
+    assert_loss_is_noticed(&data);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -140,9 +145,7 @@ async fn a_crash_at_a_vote_loses_nothing() {
     let root = tempfile::tempdir().unwrap();
     assert!(!run_child(root.path(), "log.appended=abort@40").success());
     assert!(!run_child(root.path(), "log.vote=abort@1").success());
-    let node = start(&root.path().join("data")).await;
-    assert!(acknowledged(root.path()).iter().all(|number| node.has(*number)));
-    node.stop().await;
+    assert_nothing_is_lost(root.path(), "a crash at a vote").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

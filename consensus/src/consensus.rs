@@ -22,7 +22,7 @@ use crate::ledger_time::LedgerTime;
 use crate::log_store::LogStore;
 use crate::membership::Admissions;
 use crate::network::serve::{Raft, Server};
-use crate::network::{Confirmed, Factory, Links, Matched};
+use crate::network::{Confirmed, Factory, Followers, Links, Matched};
 use crate::owner;
 use crate::proposer::{Lane, Proposer};
 use crate::rounds::Rounds;
@@ -102,6 +102,7 @@ impl Consensus {
             storage: Arc::downgrade(&storage),
             matched: Matched::default(),
             confirmed: Confirmed::default(),
+            followers: Followers::default(),
         });
         let raft = start_raft(&tuning, group, &links, &opened).await?;
         links.matched.follow(&raft);

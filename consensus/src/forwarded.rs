@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 
 use crate::codec;
 use crate::consensus::Consensus;
@@ -62,9 +63,10 @@ async fn read_all(
     let mut next = Some(first);
     loop {
         if let Some(frame) = next.take() {
-            let (_, body) = consensus.server().read(from, frame)?;
+            let (envelope, body) = consensus.server().read(from, frame)?;
             let (request, commands) = forward::decode(body)?;
             if let Some(number) = take(consensus, request, commands, &answers) {
+                consensus.links().followers.get(envelope.from).note_read(Instant::now());
                 rounds.push(read_index(Arc::clone(consensus.rounds()), number, answers.clone()));
             }
         }

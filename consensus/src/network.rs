@@ -30,12 +30,15 @@ mod append;
 mod confirmed;
 pub(crate) mod envelope;
 mod matched;
+mod pace;
 pub(crate) mod serve;
 mod snapshot;
 
 pub(crate) use confirmed::Confirmed;
 use envelope::{Envelope, Kind};
 pub(crate) use matched::Matched;
+pub(crate) use pace::Followers;
+use pace::Pace;
 
 type RpcError = RPCError<TypeConfig>;
 type AppendStream<'s> = BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>;
@@ -52,6 +55,7 @@ pub(crate) struct Links {
     pub(crate) storage: Weak<Storage>,
     pub(crate) matched: Matched,
     pub(crate) confirmed: Confirmed,
+    pub(crate) followers: Followers,
 }
 
 impl Links {
@@ -102,7 +106,8 @@ impl RaftNetworkFactory<TypeConfig> for Factory {
     type Network = Link;
 
     async fn new_client(&mut self, target: u64, node: &Member) -> Link {
-        Link { links: Arc::clone(&self.links), peer: node.peer(target), unary: Mutex::default() }
+        let heartbeats = Pace::new(self.links.followers.get(target));
+        Link { links: Arc::clone(&self.links), peer: node.peer(target), heartbeats, unary: Mutex::default() }
     }
 }
 
@@ -110,6 +115,8 @@ impl RaftNetworkFactory<TypeConfig> for Factory {
 pub(crate) struct Link {
     links: Arc<Links>,
     peer: Peer,
+    /// Each quorum round sends a heartbeat, so a busy leader has many.
+    heartbeats: Pace,
     /// The stream for requests that are answered one by one; kept as long as it works. The mutex is never locked:
     /// it makes this `Sync`, which openraft asks for.
     unary: Mutex<Option<Duplex>>,
@@ -178,6 +185,7 @@ impl Link {
         patience: Duration,
     ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
         let body = append::encode(request).map_err(|error| codec_error(&error))?;
+        self.heartbeats.wait().await;
         let round = self.links.confirmed.newest();
         let answer = self.ask(Kind::Append, &body, patience).await?;
         let response: AppendEntriesResponse<TypeConfig> =

@@ -13,6 +13,7 @@ use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult
 use tokio::time::{Instant, timeout_at};
 
 use super::envelope::Kind;
+use super::pace::{Follower, Pace};
 use super::{AppendStream, Links, RpcError, codec_error, network_error};
 use crate::codec::{self, CodecError};
 use crate::log_store::{decode_record, encode_record};
@@ -24,6 +25,8 @@ const ENTRY_HEAD_BYTES: usize = 12;
 const SILENCE_MAX: Duration = Duration::from_secs(3);
 /// How long a request without entries is delayed.
 const COMMIT_DELAY: Duration = Duration::from_millis(1);
+/// No pause follows a request larger than this, so that a follower that is far behind catches up at full speed.
+const SMALL_REQUEST_BYTES_MAX: usize = 64 << 10;
 
 /// The small fields of a request, in front of its entries.
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -96,7 +99,8 @@ where
     let Duplex { sink, source } = links.open(peer, Channel::APPEND).await.map_err(|error| network_error(&error))?;
     let sent = Arc::new(AtomicU64::new(0));
     let sending = send_all(Arc::clone(links), peer.raft_id, sink, requests, Arc::clone(&sent));
-    let answers = Answers { links: Arc::clone(links), peer: peer.raft_id, source, sent, answered: 0 };
+    let follower = links.followers.get(peer.raft_id);
+    let answers = Answers { links: Arc::clone(links), peer: peer.raft_id, follower, source, sent, answered: 0 };
     let answers = futures::stream::unfold(Some(answers), Answers::next);
     // Both halves live in this one stream: dropping it ends the sending too.
     let sending = futures::stream::once(sending).filter_map(|sent| async move { sent.err().map(Err) });
@@ -124,11 +128,16 @@ where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin,
 {
     let mut requests = requests.fuse();
+    let mut pace = Pace::new(links.followers.get(peer));
     while let Some(request) = next_worth_sending(&mut requests).await {
         let body = encode(&request).map_err(|error| codec_error(&error))?;
         let frame = links.envelope(peer, Kind::Append).seal(&body);
         sent.fetch_add(1, Ordering::Relaxed);
         sink.send(frame).await.map_err(|error| network_error(&error))?;
+        if body.len() <= SMALL_REQUEST_BYTES_MAX {
+            // openraft puts the entries that arrive meanwhile into one request.
+            pace.wait().await;
+        }
     }
     sink.finish().await.map_err(|error| network_error(&error))
 }
@@ -151,6 +160,7 @@ async fn next_worth_sending(
 struct Answers {
     links: Arc<Links>,
     peer: u64,
+    follower: Arc<Follower>,
     source: Box<dyn FrameSource>,
     sent: Arc<AtomicU64>,
     answered: u64,
@@ -173,8 +183,12 @@ impl Answers {
 
     fn read(&self, body: &[u8]) -> Result<StreamAppendResult<TypeConfig>, RpcError> {
         let result = codec::decode(body).map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
-        if let Err(StreamAppendError::Conflict(lacking)) = &result {
-            self.links.matched.check_lack(self.peer, lacking)?;
+        match &result {
+            Ok(Some(LogId { index, .. })) => {
+                self.follower.note_answer(*index, self.links.matched.committed(), Instant::now());
+            }
+            Err(StreamAppendError::Conflict(lacking)) => self.links.matched.check_lack(self.peer, lacking)?,
+            Ok(None) | Err(StreamAppendError::HigherVote(_)) => {}
         }
         Ok(result)
     }

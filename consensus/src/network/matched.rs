@@ -26,6 +26,12 @@ impl Matched {
         assert!(is_first, "a group has one raft");
     }
 
+    /// The index of the newest entry that a majority has.
+    pub(super) fn committed(&self) -> u64 {
+        let committed = self.0.get().and_then(|metrics| metrics.borrow_watched().cluster_committed);
+        committed.map_or(0, |committed| committed.index)
+    }
+
     /// Fails if a member lacks an entry that it had acknowledged.
     pub(super) fn check_lack(&self, member: u64, lacking: &LogId) -> Result<(), RpcError> {
         let Some(metrics) = self.0.get() else { return Ok(()) };

@@ -127,13 +127,13 @@ impl LogDatabase {
         let rocks_path = path.join("rocks");
         let rocks = DB::open(&options(buffers), &rocks_path).map_err(|error| open_error(path, &error))?;
         let shared = Arc::new(Progress::default());
-        check_entries(&rocks, path, &shared)?;
         assert_effective_options(&rocks_path)?;
         let rocks = Arc::new(rocks);
         let last_known = last_write.sequence();
         let writer =
             Writer::new(Arc::clone(&rocks), Arc::clone(&shared), fatal.clone(), path.to_path_buf(), last_write);
         let database = Self { rocks, writer, fatal, shared };
+        database.check_entries(path)?;
         let sequence = database.rocks.latest_sequence_number();
         let loss = mark::loss(marks.newest(), last_known, sequence, |group| database.found(group));
         let loss = loss.map_err(mark_error)?;
@@ -142,6 +142,35 @@ impl LogDatabase {
         }
         database.writer.start(marks).map_err(mark_error)?;
         Ok(Arc::new(database))
+    }
+
+    /// Reads all entries, counts their bytes, and refuses a log with a gap between them or in front of them (R2).
+    ///
+    /// RocksDB skips zeros in a WAL file. If a disk has lost a write there but kept later ones, the mark does not show it.
+    fn check_entries(&self, path: &Path) -> Result<(), LogDatabaseError> {
+        let lost = |loss| Err(LogDatabaseError::Lost { path: path.to_path_buf(), loss });
+        let (mut first_index, mut last_index) = (HashMap::new(), HashMap::new());
+        let mut gap = None;
+        let read = read_all(&self.rocks, |key, value| {
+            let Some((group, index)) = keys::entry_of(key) else { return };
+            self.shared.count_present(group, value);
+            first_index.entry(group).or_insert(index);
+            if let Some(previous) = last_index.insert(group, index)
+                && previous + 1 != index
+            {
+                gap.get_or_insert_with(|| format!("entry {previous} is followed by entry {index}"));
+            }
+        });
+        read.map_err(|error| open_error(path, &error))?;
+        for (group, first) in first_index {
+            let purged = self.meta::<LogId>(group, Meta::Purged);
+            let purged = purged.map_err(|source| LogDatabaseError::Unreadable { path: path.to_path_buf(), source })?;
+            let expected = purged.map_or(0, |purged| purged.index + 1);
+            if first > expected {
+                return lost(format!("it begins with entry {first} instead of entry {expected}"));
+            }
+        }
+        gap.map_or(Ok(()), lost)
     }
 
     fn found(&self, group: GroupId) -> io::Result<GroupMark> {
@@ -192,25 +221,6 @@ impl Drop for LogDatabase {
     fn drop(&mut self) {
         self.writer.abandon();
     }
-}
-
-/// Reads all entries, counts their bytes, and refuses a log with a gap (R2).
-///
-/// RocksDB skips zeros in a WAL file. If a disk has lost a write there but kept later ones, the mark does not show it.
-fn check_entries(rocks: &DB, path: &Path, progress: &Progress) -> Result<(), LogDatabaseError> {
-    let mut last_index = HashMap::new();
-    let mut gap = None;
-    let read = read_all(rocks, |key, value| {
-        let Some((group, index)) = keys::entry_of(key) else { return };
-        progress.count_present(group, value);
-        if let Some(previous) = last_index.insert(group, index)
-            && previous + 1 != index
-        {
-            gap.get_or_insert_with(|| format!("entry {previous} is followed by entry {index}"));
-        }
-    });
-    read.map_err(|error| open_error(path, &error))?;
-    gap.map_or(Ok(()), |loss| Err(LogDatabaseError::Lost { path: path.to_path_buf(), loss }))
 }
 
 pub(super) fn options(buffers: &WriteBufferManager) -> Options {
@@ -295,27 +305,45 @@ fn assert_effective_options(path: &Path) -> Result<(), LogDatabaseError> {
 mod tests {
     use super::*;
     use crate::log_store::padding::{BLOCK_BYTES, newest_wal};
+    use crate::types::LeaderId;
 
     #[test]
     fn the_limit_of_open_files_follows_that_of_the_process() {
         assert_eq!([Some(1_024), Some(65_536), None].map(open_files_max), [256, 8_192, i32::MAX]);
     }
 
-    #[test]
-    fn a_log_with_a_block_of_zeros_between_its_entries_is_refused() {
+    /// Writes 96 entries after the purge point, fills one block of the WAL with zeros, and returns the reported loss.
+    fn loss_of_block(purged: Option<u64>, block: usize) -> String {
         let directory = tempfile::tempdir().unwrap();
         let buffers = WriteBufferManager::new_write_buffer_manager(64 << 20, false);
         let rocks = DB::open(&options(&buffers), directory.path().join("rocks")).unwrap();
+        let first = purged.map_or(0, |purged| purged + 1);
         // With its headers, each write takes 1 KiB. No entry spans two blocks, so RocksDB reports no corruption.
-        (0..96).for_each(|index| rocks.put(keys::entry(GroupId(0), index), [1; 986]).unwrap());
+        (first..first + 96).for_each(|index| rocks.put(keys::entry(GroupId(0), index), [1; 986]).unwrap());
+        if let Some(index) = purged {
+            let purged = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index };
+            rocks.put(keys::meta(GroupId(0), Meta::Purged), crate::codec::encode(&purged).unwrap()).unwrap();
+        }
         let wal = newest_wal(rocks.path()).unwrap();
         drop(rocks);
         let mut bytes = std::fs::read(&wal).unwrap();
-        bytes[BLOCK_BYTES..2 * BLOCK_BYTES].fill(0);
+        bytes[block * BLOCK_BYTES..][..BLOCK_BYTES].fill(0);
         std::fs::write(&wal, bytes).unwrap();
         let opened = LogDatabase::open(directory.path(), &buffers, FatalSignal::default());
         let Err(LogDatabaseError::Lost { loss, .. }) = opened else { panic!("the gap is not noticed") };
-        assert_eq!(loss, "entry 31 is followed by entry 64");
+        loss
+    }
+
+    #[test]
+    fn a_log_with_a_block_of_zeros_between_its_entries_is_refused() {
+        assert_eq!(loss_of_block(None, 1), "entry 31 is followed by entry 64");
+        assert_eq!(loss_of_block(Some(99), 1), "entry 131 is followed by entry 164");
+    }
+
+    #[test]
+    fn a_log_that_lost_its_first_entries_is_refused() {
+        assert_eq!(loss_of_block(None, 0), "it begins with entry 32 instead of entry 0");
+        assert_eq!(loss_of_block(Some(99), 0), "it begins with entry 132 instead of entry 100");
     }
 
     #[test]

@@ -115,7 +115,7 @@ impl RaftNetworkFactory<TypeConfig> for Factory {
 pub(crate) struct Link {
     links: Arc<Links>,
     peer: Peer,
-    /// Each quorum round sends a heartbeat, so a busy leader has many.
+    /// Limits the heartbeats to a spare follower. Each quorum round sends one, so a busy leader sends many.
     heartbeats: Pace,
     /// The stream for requests that are answered one by one; kept as long as it works. The mutex is never locked:
     /// it makes this `Sync`, which openraft asks for.

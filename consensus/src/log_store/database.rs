@@ -144,7 +144,8 @@ impl LogDatabase {
         Ok(Arc::new(database))
     }
 
-    /// Reads all entries, counts their bytes, and refuses a log with a gap between them or in front of them (R2).
+    /// Reads all entries, counts their bytes, and refuses a log with a gap between two entries or after the purge point
+    /// (R2).
     ///
     /// RocksDB skips zeros in a WAL file. If a disk has lost a write there but kept later ones, the mark does not show it.
     fn check_entries(&self, path: &Path) -> Result<(), LogDatabaseError> {
@@ -313,7 +314,7 @@ mod tests {
     }
 
     /// Writes 96 entries after the purge point, fills one block of the WAL with zeros, and returns the reported loss.
-    fn loss_of_block(purged: Option<u64>, block: usize) -> String {
+    fn loss_after_zeroing(purged: Option<u64>, block_index: usize) -> String {
         let directory = tempfile::tempdir().unwrap();
         let buffers = WriteBufferManager::new_write_buffer_manager(64 << 20, false);
         let rocks = DB::open(&options(&buffers), directory.path().join("rocks")).unwrap();
@@ -327,7 +328,7 @@ mod tests {
         let wal = newest_wal(rocks.path()).unwrap();
         drop(rocks);
         let mut bytes = std::fs::read(&wal).unwrap();
-        bytes[block * BLOCK_BYTES..][..BLOCK_BYTES].fill(0);
+        bytes[block_index * BLOCK_BYTES..][..BLOCK_BYTES].fill(0);
         std::fs::write(&wal, bytes).unwrap();
         let opened = LogDatabase::open(directory.path(), &buffers, FatalSignal::default());
         let Err(LogDatabaseError::Lost { loss, .. }) = opened else { panic!("the gap is not noticed") };
@@ -336,14 +337,14 @@ mod tests {
 
     #[test]
     fn a_log_with_a_block_of_zeros_between_its_entries_is_refused() {
-        assert_eq!(loss_of_block(None, 1), "entry 31 is followed by entry 64");
-        assert_eq!(loss_of_block(Some(99), 1), "entry 131 is followed by entry 164");
+        assert_eq!(loss_after_zeroing(None, 1), "entry 31 is followed by entry 64");
+        assert_eq!(loss_after_zeroing(Some(99), 1), "entry 131 is followed by entry 164");
     }
 
     #[test]
     fn a_log_that_lost_its_first_entries_is_refused() {
-        assert_eq!(loss_of_block(None, 0), "it begins with entry 32 instead of entry 0");
-        assert_eq!(loss_of_block(Some(99), 0), "it begins with entry 132 instead of entry 100");
+        assert_eq!(loss_after_zeroing(None, 0), "it begins with entry 32 instead of entry 0");
+        assert_eq!(loss_after_zeroing(Some(99), 0), "it begins with entry 132 instead of entry 100");
     }
 
     #[test]

@@ -98,9 +98,11 @@ where
 {
     let Duplex { sink, source } = links.open(peer, Channel::APPEND).await.map_err(|error| network_error(&error))?;
     let sent = Arc::new(AtomicU64::new(0));
-    let sending = send_all(Arc::clone(links), peer.raft_id, sink, requests, Arc::clone(&sent));
     let follower = links.followers.get(peer.raft_id);
-    let answers = Answers { links: Arc::clone(links), peer: peer.raft_id, follower, source, sent, answered: 0 };
+    let (sender, to) = (Arc::clone(links), peer.raft_id);
+    let seal = move |body: &[u8]| sender.envelope(to, Kind::Append).seal(body);
+    let sending = send_all(requests, seal, sink, Pace::new(Arc::clone(&follower)), Arc::clone(&sent));
+    let answers = Answers { links: Arc::clone(links), peer: to, follower, source, sent, answered: 0 };
     let answers = futures::stream::unfold(Some(answers), Answers::next);
     // Both halves live in this one stream: dropping it ends the sending too.
     let sending = futures::stream::once(sending).filter_map(|sent| async move { sent.err().map(Err) });
@@ -117,23 +119,22 @@ fn until_answered<'s, T: Send + 's>(
     both.take_while(|item| futures::future::ready(item.is_some())).filter_map(futures::future::ready)
 }
 
+/// Sends each request in the envelope that `seal` adds, and counts it in `sent`.
 async fn send_all<S>(
-    links: Arc<Links>,
-    peer: u64,
-    mut sink: Box<dyn FrameSink>,
     requests: S,
+    seal: impl Fn(&[u8]) -> Bytes,
+    mut sink: Box<dyn FrameSink>,
+    mut pace: Pace,
     sent: Arc<AtomicU64>,
 ) -> Result<(), RpcError>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin,
 {
     let mut requests = requests.fuse();
-    let mut pace = Pace::new(links.followers.get(peer));
     while let Some(request) = next_worth_sending(&mut requests).await {
         let body = encode(&request).map_err(|error| codec_error(&error))?;
-        let frame = links.envelope(peer, Kind::Append).seal(&body);
         sent.fetch_add(1, Ordering::Relaxed);
-        sink.send(frame).await.map_err(|error| network_error(&error))?;
+        sink.send(seal(&body)).await.map_err(|error| network_error(&error))?;
         if body.len() <= SMALL_REQUEST_BYTES_MAX {
             // openraft puts the entries that arrive meanwhile into one request.
             pace.wait().await;
@@ -213,11 +214,13 @@ impl Answers {
 
 #[cfg(test)]
 mod tests {
-    use futures::stream;
+    use futures::future::BoxFuture;
+    use futures::{FutureExt as _, stream};
     use openraft::EntryPayload;
 
     use super::*;
-    use crate::types::LeaderId;
+    use crate::network::pace::tests::{in_pause, spare};
+    use crate::types::{LeaderId, Payload};
 
     /// A request that commits this index, with or without an entry.
     fn request(commit: u64, has_entry: bool) -> AppendEntriesRequest<TypeConfig> {
@@ -226,6 +229,30 @@ mod tests {
         let entries = has_entry.then_some(Entry { log_id, payload: EntryPayload::Blank }).into_iter().collect();
         let vote = Vote { leader_id, committed: true };
         AppendEntriesRequest { vote, prev_log_id: None, entries, leader_commit: Some(log_id) }
+    }
+
+    struct Discard;
+
+    impl FrameSink for Discard {
+        fn send(&mut self, _: Bytes) -> BoxFuture<'_, Result<(), TransportError>> {
+            async { Ok(()) }.boxed()
+        }
+
+        fn finish(&mut self) -> BoxFuture<'_, Result<(), TransportError>> {
+            async { Ok(()) }.boxed()
+        }
+    }
+
+    #[tokio::test]
+    async fn a_spare_follower_gets_a_pause_only_after_a_small_request() {
+        let mut large = request(1, true);
+        large.entries[0].payload = EntryPayload::Normal(Payload(vec![0; SMALL_REQUEST_BYTES_MAX].into()));
+        let requests = stream::iter([large.clone(), large, request(2, true), request(3, true)]);
+        let sent = Arc::new(AtomicU64::new(0));
+        let sending =
+            send_all(requests, Bytes::copy_from_slice, Box::new(Discard), in_pause(&spare()), Arc::clone(&sent));
+        assert!(sending.now_or_never().is_none());
+        assert_eq!(sent.load(Ordering::Relaxed), 3);
     }
 
     #[tokio::test]

@@ -15,7 +15,8 @@ use super::RpcError;
 use super::serve::Raft;
 use crate::types::{LogId, TypeConfig};
 
-/// The last entry that each member is known to have, while this node leads. It is set once raft has started.
+/// While this node leads: the last entry that each member is known to have, and the commit index. It is set once raft
+/// has started.
 #[derive(Default)]
 pub(crate) struct Matched(OnceLock<WatchReceiverOf<TypeConfig, RaftDataMetrics<TypeConfig>>>);
 
@@ -26,7 +27,7 @@ impl Matched {
         assert!(is_first, "a group has one raft");
     }
 
-    /// The index of the newest entry that a majority has.
+    /// The commit index; 0 if none is known.
     pub(super) fn committed(&self) -> u64 {
         let committed = self.0.get().and_then(|metrics| metrics.borrow_watched().cluster_committed);
         committed.map_or(0, |committed| committed.index)

@@ -1,11 +1,12 @@
 //! Sends fewer and larger messages to followers that the majority does not need.
 //!
-//! A follower is *spare* if its newest entry was already committed when it acknowledged it. The leader pauses between
-//! messages to a spare follower, so that one message and one sync cover many entries. This only delays messages. It does
-//! not change what counts as committed or confirmed (I1, R13).
+//! A follower is *spare* if the last entry that it acknowledged had already been committed without it. The leader pauses
+//! between messages to a spare follower, so that one message and one sync cover many entries. This only delays messages.
+//! It does not change what counts as committed or confirmed (I1, R13).
 //!
 //! If a needed follower slows down or fails, a spare one acknowledges an entry before it is committed, and is no longer
-//! spare. So a commit waits for one pause at most, and a much faster follower soon replaces a slower one.
+//! spare. So a much faster follower soon replaces a slower one. Until then, a commit waits for one pause at most. A quorum
+//! round can wait for two, because the heartbeat that is paused may belong to the round before.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -14,9 +15,11 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-/// The time between two messages to a spare follower. Four times as much was not measurably faster.
+/// The time between two messages of a busy leader to a spare follower. A pause of 20 ms gives no more throughput.
 const PAUSE: Duration = Duration::from_millis(5);
-/// A follower that serves a read is not spare for this long, because its clients wait for the newest entries.
+/// Without another entry, a follower stays spare for only this long: quorum rounds may need it meanwhile.
+const SPARE_MAX: Duration = Duration::from_millis(100);
+/// After a follower has asked for a read index, it gets no pauses for this long: its clients wait for the newest entries.
 const AFTER_READ: Duration = Duration::from_millis(100);
 
 /// The followers that this node has links to, by Raft id.
@@ -43,7 +46,7 @@ pub(crate) struct Follower(watch::Sender<State>);
 
 #[derive(Default)]
 struct State {
-    is_spare: bool,
+    spare_until: Option<Instant>,
     /// The index of the newest entry that the follower acknowledged.
     acknowledged: u64,
     last_read: Option<Instant>,
@@ -59,15 +62,17 @@ impl Follower {
             }
             let serves_reads = state.last_read.is_some_and(|read| now < read + AFTER_READ);
             let is_spare = index <= committed && !serves_reads;
-            std::mem::replace(&mut state.is_spare, is_spare) != is_spare
+            state.spare_until = is_spare.then(|| now + SPARE_MAX);
+            // Only the end of a pause needs to wake a stream.
+            !is_spare
         });
     }
 
     /// Notes that the follower asked for a read index.
     pub(crate) fn note_read(&self, now: Instant) {
-        self.0.send_if_modified(|state| {
+        self.0.send_modify(|state| {
             state.last_read = Some(now);
-            std::mem::take(&mut state.is_spare)
+            state.spare_until = None;
         });
     }
 }
@@ -85,34 +90,39 @@ impl Pace {
 
     /// Waits until [`PAUSE`] has passed since the last call returned, or until the follower is not spare.
     pub(super) async fn wait(&mut self) {
-        if Instant::now() < self.pause_end {
+        let now = Instant::now();
+        if now < self.pause_end {
             let mut state = self.follower.0.subscribe();
-            drop(timeout_at(self.pause_end, state.wait_for(|state| !state.is_spare)).await);
+            let is_needed = state.wait_for(|state| state.spare_until.is_none_or(|until| until <= now));
+            drop(timeout_at(self.pause_end, is_needed).await);
         }
         self.pause_end = Instant::now() + PAUSE;
     }
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use futures::FutureExt as _;
 
     use super::*;
 
-    const HOUR: Duration = Duration::from_secs(3_600);
+    /// A time that no test reaches.
+    fn later() -> Instant {
+        Instant::now() + Duration::from_secs(3_600)
+    }
 
     /// A pace whose pause does not end during a test.
-    fn in_pause(follower: &Arc<Follower>) -> Pace {
-        Pace { follower: Arc::clone(follower), pause_end: Instant::now() + HOUR }
+    pub(in crate::network) fn in_pause(follower: &Arc<Follower>) -> Pace {
+        Pace { follower: Arc::clone(follower), pause_end: later() }
     }
 
     fn is_paused(follower: &Arc<Follower>) -> bool {
         in_pause(follower).wait().now_or_never().is_none()
     }
 
-    fn spare() -> Arc<Follower> {
+    pub(in crate::network) fn spare() -> Arc<Follower> {
         let follower = Arc::<Follower>::default();
-        follower.note_answer(1, 1, Instant::now());
+        follower.note_answer(1, 1, later());
         follower
     }
 
@@ -123,7 +133,7 @@ mod tests {
         // The second answer is to a request without entries.
         for (index, committed, is_spare) in [(1, 0, false), (1, 1, false), (2, 2, true), (5, 9, true), (12, 11, false)]
         {
-            follower.note_answer(index, committed, Instant::now());
+            follower.note_answer(index, committed, later());
             assert_eq!(is_paused(&follower), is_spare, "entry {index}, {committed} committed");
         }
     }
@@ -145,19 +155,26 @@ mod tests {
             let mut pace = in_pause(&follower);
             let mut waiting = std::pin::pin!(pace.wait());
             assert!(futures::poll!(&mut waiting).is_pending());
-            need(&follower, Instant::now());
+            need(&follower, later());
             assert!(futures::poll!(&mut waiting).is_ready());
         }
     }
 
     #[tokio::test]
     async fn a_follower_is_not_spare_shortly_after_a_read() {
-        let (follower, read) = (spare(), Instant::now());
+        let (follower, read) = (spare(), later());
         follower.note_read(read);
         follower.note_answer(2, 2, read + AFTER_READ / 2);
         assert!(!is_paused(&follower));
         follower.note_answer(3, 3, read + AFTER_READ);
         assert!(is_paused(&follower));
+    }
+
+    #[tokio::test]
+    async fn a_follower_does_not_stay_spare_without_entries() {
+        let follower = Arc::<Follower>::default();
+        follower.note_answer(1, 1, Instant::now() - SPARE_MAX);
+        assert!(!is_paused(&follower));
     }
 
     #[test]

@@ -144,8 +144,8 @@ impl LogDatabase {
         Ok(Arc::new(database))
     }
 
-    /// Reads all entries, counts their bytes, and refuses a log with a gap between two entries or after the purge point
-    /// (R2).
+    /// Reads all entries, counts their bytes, and refuses a log that lacks an entry between its purge point and its last
+    /// entry (R2).
     ///
     /// RocksDB skips zeros in a WAL file. If a disk has lost a write there but kept later ones, the mark does not show it.
     fn check_entries(&self, path: &Path) -> Result<(), LogDatabaseError> {

@@ -99,8 +99,9 @@ where
     let Duplex { sink, source } = links.open(peer, Channel::APPEND).await.map_err(|error| network_error(&error))?;
     let sent = Arc::new(AtomicU64::new(0));
     let follower = links.followers.get(peer.raft_id);
-    let (sender, to) = (Arc::clone(links), peer.raft_id);
-    let seal = move |body: &[u8]| sender.envelope(to, Kind::Append).seal(body);
+    let own_links = Arc::clone(links);
+    let to = peer.raft_id;
+    let seal = move |body: &[u8]| own_links.envelope(to, Kind::Append).seal(body);
     let sending = send_all(requests, seal, sink, Pace::new(Arc::clone(&follower)), Arc::clone(&sent));
     let answers = Answers { links: Arc::clone(links), peer: to, follower, source, sent, answered: 0 };
     let answers = futures::stream::unfold(Some(answers), Answers::next);

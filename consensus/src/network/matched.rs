@@ -15,8 +15,8 @@ use super::RpcError;
 use super::serve::Raft;
 use crate::types::{LogId, TypeConfig};
 
-/// While this node leads: the last entry that each member is known to have, and the commit index. It is set once raft
-/// has started.
+/// While this node leads: the last entry that each member is known to have, and the commit index. Both are unknown
+/// until raft has started.
 #[derive(Default)]
 pub(crate) struct Matched(OnceLock<WatchReceiverOf<TypeConfig, RaftDataMetrics<TypeConfig>>>);
 

@@ -5,8 +5,8 @@
 //! It does not change what counts as committed or confirmed (I1, R13).
 //!
 //! If a needed follower slows down or fails, a spare one acknowledges an entry before it is committed, and is no longer
-//! spare. So a much faster follower soon replaces a slower one. Until then, a commit waits for one pause at most. A quorum
-//! round can wait for two, because the heartbeat that is paused may belong to the round before.
+//! spare. It then gets no pauses, and takes the slow follower's place. Until then, a commit waits for one pause at most. A
+//! quorum round can wait for two, because openraft does not count a heartbeat that it issued before the round began.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -17,7 +17,8 @@ use tokio::time::{Instant, timeout_at};
 
 /// The time between two messages of a busy leader to a spare follower. A pause of 20 ms gives no more throughput.
 const PAUSE: Duration = Duration::from_millis(5);
-/// Without another entry, a follower stays spare for only this long: quorum rounds may need it meanwhile.
+/// No pause begins later than this after a follower last acknowledged a new entry. Otherwise, with no writes, the
+/// failure of a needed follower would keep delaying quorum rounds.
 const SPARE_MAX: Duration = Duration::from_millis(100);
 /// After a follower has asked for a read index, it gets no pauses for this long: its clients wait for the newest entries.
 const AFTER_READ: Duration = Duration::from_millis(100);
@@ -63,7 +64,7 @@ impl Follower {
             let serves_reads = state.last_read.is_some_and(|read| now < read + AFTER_READ);
             let is_spare = index <= committed && !serves_reads;
             state.spare_until = is_spare.then(|| now + SPARE_MAX);
-            // Only the end of a pause needs to wake a stream.
+            // Paused streams are woken only if the follower is needed.
             !is_spare
         });
     }
@@ -162,7 +163,8 @@ pub(super) mod tests {
 
     #[tokio::test]
     async fn a_follower_is_not_spare_shortly_after_a_read() {
-        let (follower, read) = (spare(), later());
+        let follower = spare();
+        let read = later();
         follower.note_read(read);
         follower.note_answer(2, 2, read + AFTER_READ / 2);
         assert!(!is_paused(&follower));

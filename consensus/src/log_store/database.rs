@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -150,20 +151,19 @@ impl LogDatabase {
     /// RocksDB skips zeros in a WAL file. If a disk has lost a write there but kept later ones, the mark does not show it.
     fn check_entries(&self, path: &Path) -> Result<(), LogDatabaseError> {
         let lost = |loss| Err(LogDatabaseError::Lost { path: path.to_path_buf(), loss });
-        let (mut first_index, mut last_index) = (HashMap::new(), HashMap::new());
+        let mut indexes_by_group = HashMap::new();
         let mut gap = None;
         let read = read_all(&self.rocks, |key, value| {
             let Some((group, index)) = keys::entry_of(key) else { return };
             self.shared.count_present(group, value);
-            first_index.entry(group).or_insert(index);
-            if let Some(previous) = last_index.insert(group, index)
-                && previous + 1 != index
-            {
-                gap.get_or_insert_with(|| format!("entry {previous} is followed by entry {index}"));
+            let indexes = indexes_by_group.entry(group).or_insert(index..index);
+            if index != indexes.end {
+                gap.get_or_insert_with(|| format!("entry {} is followed by entry {index}", indexes.end - 1));
             }
+            indexes.end = index + 1;
         });
         read.map_err(|error| open_error(path, &error))?;
-        for (group, first) in first_index {
+        for (group, Range { start: first, .. }) in indexes_by_group {
             let purged = self.meta::<LogId>(group, Meta::Purged);
             let purged = purged.map_err(|source| LogDatabaseError::Unreadable { path: path.to_path_buf(), source })?;
             let expected = purged.map_or(0, |purged| purged.index + 1);

@@ -282,3 +282,6 @@ impl RaftNetworkV2<TypeConfig> for Link {
         self.ask_encoded(Kind::Transfer, &request, option.hard_ttl()).await
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -221,16 +221,8 @@ mod tests {
 
     use super::*;
     use crate::network::pace::tests::{in_pause, spare};
-    use crate::types::{LeaderId, Payload};
-
-    /// A request that commits this index, with or without an entry.
-    fn request(commit: u64, has_entry: bool) -> AppendEntriesRequest<TypeConfig> {
-        let leader_id = LeaderId { term: 1, node_id: 1 };
-        let log_id = LogId { leader_id, index: commit };
-        let entries = has_entry.then_some(Entry { log_id, payload: EntryPayload::Blank }).into_iter().collect();
-        let vote = Vote { leader_id, committed: true };
-        AppendEntriesRequest { vote, prev_log_id: None, entries, leader_commit: Some(log_id) }
-    }
+    use crate::network::tests::request;
+    use crate::types::Payload;
 
     struct Discard;
 

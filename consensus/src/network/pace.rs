@@ -112,18 +112,28 @@ pub(super) mod tests {
         Instant::now() + Duration::from_secs(3_600)
     }
 
-    /// A pace whose pause does not end during a test.
-    pub(in crate::network) fn in_pause(follower: &Arc<Follower>) -> Pace {
-        Pace { follower: Arc::clone(follower), pause_end: later() }
+    /// Makes the pause last longer than the test.
+    pub(in crate::network) fn extend_pause(pace: &mut Pace) {
+        pace.pause_end = later();
     }
 
-    fn is_paused(follower: &Arc<Follower>) -> bool {
+    pub(in crate::network) fn in_pause(follower: &Arc<Follower>) -> Pace {
+        let mut pace = Pace::new(Arc::clone(follower));
+        extend_pause(&mut pace);
+        pace
+    }
+
+    pub(in crate::network) fn is_paused(follower: &Arc<Follower>) -> bool {
         in_pause(follower).wait().now_or_never().is_none()
+    }
+
+    pub(in crate::network) fn make_spare(follower: &Follower) {
+        follower.note_answer(1, 1, later());
     }
 
     pub(in crate::network) fn spare() -> Arc<Follower> {
         let follower = Arc::<Follower>::default();
-        follower.note_answer(1, 1, later());
+        make_spare(&follower);
         follower
     }
 

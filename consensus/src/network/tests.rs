@@ -1,0 +1,100 @@
+//! The leader's link to a follower that the test plays.
+
+use futures::{poll, stream};
+use openraft::EntryPayload;
+use tokio::sync::mpsc::Receiver;
+use tokio::time::Instant;
+
+use super::pace::Follower;
+use super::pace::tests::{extend_pause, is_paused, make_spare};
+use super::*;
+use crate::clock::Clock;
+use crate::transport::memory::{Incoming, MemoryNetwork};
+use crate::types::LeaderId;
+
+const LEADER: u64 = 1;
+const FOLLOWER: u64 = 2;
+/// A timeout that no test reaches.
+const PATIENCE: Duration = Duration::from_secs(3_600);
+
+struct StoppedClock;
+
+impl Clock for StoppedClock {
+    fn wall_ms(&self) -> u64 {
+        0
+    }
+
+    fn boot_ms(&self) -> u64 {
+        0
+    }
+}
+
+/// A request that commits this index, with or without an entry.
+pub(super) fn request(commit: u64, has_entry: bool) -> AppendEntriesRequest<TypeConfig> {
+    let leader_id = LeaderId { term: 1, node_id: LEADER };
+    let log_id = LogId { leader_id, index: commit };
+    let entries = has_entry.then_some(Entry { log_id, payload: EntryPayload::Blank }).into_iter().collect();
+    let vote = Vote { leader_id, committed: true };
+    AppendEntriesRequest { vote, prev_log_id: None, entries, leader_commit: Some(log_id) }
+}
+
+/// A link to a follower that is spare.
+struct SpareLink {
+    link: Link,
+    follower: Arc<Follower>,
+    /// The streams that the link has opened.
+    incoming: Receiver<Incoming>,
+}
+
+impl SpareLink {
+    async fn new() -> Self {
+        let network = MemoryNetwork::new(1);
+        let member = Member { node_key: [2; 32], address: "memory:2".to_owned() };
+        let (transport, _) = network.join([1; 32]);
+        let (_, incoming) = network.join(member.node_key);
+        let links = Arc::new(Links {
+            transport: Arc::new(transport),
+            group: GroupId(0),
+            raft_id: LEADER,
+            time: Arc::new(LedgerTime::new(Arc::new(StoppedClock), LEADER)),
+            generation: 0,
+            storage: Weak::new(),
+            matched: Matched::default(),
+            confirmed: Confirmed::default(),
+            followers: Followers::default(),
+        });
+        let follower = links.followers.get(FOLLOWER);
+        make_spare(&follower);
+        let link = Factory { links }.new_client(FOLLOWER, &member).await;
+        Self { link, follower, incoming }
+    }
+}
+
+#[tokio::test]
+async fn a_follower_that_acknowledges_an_uncommitted_entry_gets_no_more_pauses() {
+    let SpareLink { mut link, follower, mut incoming } = SpareLink::new().await;
+    let request = request(2, true);
+    let answer: StreamAppendResult<TypeConfig> = Ok(last_log_id(&request));
+    let requests = stream::iter([request]).chain(stream::pending());
+    let mut answers = link.stream_append(requests, RPCOption::new(PATIENCE)).await.unwrap();
+    assert!(is_paused(&follower));
+
+    let mut stream = incoming.try_recv().unwrap().duplex;
+    let envelope = Envelope { kind: Kind::AppendAnswer, generation: 0, from: FOLLOWER, to: LEADER, wall_ms: 0 };
+    stream.sink.send(envelope.seal(&codec::encode(&answer).unwrap())).await.unwrap();
+    assert_eq!(answers.next().await.unwrap().unwrap(), answer);
+    assert!(!is_paused(&follower));
+}
+
+#[tokio::test]
+async fn a_heartbeat_to_a_spare_follower_waits_until_the_follower_is_needed() {
+    let SpareLink { mut link, follower, mut incoming } = SpareLink::new().await;
+    extend_pause(&mut link.heartbeats);
+    let mut heartbeat = link.stream_append(stream::iter([request(1, false)]), RPCOption::new(PATIENCE));
+    assert!(poll!(&mut heartbeat).is_pending());
+    assert!(incoming.is_empty());
+
+    follower.note_read(Instant::now());
+    assert!(poll!(&mut heartbeat).is_pending());
+    assert_eq!(incoming.try_recv().unwrap().channel, Channel::VOTE);
+}

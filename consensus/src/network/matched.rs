@@ -27,6 +27,14 @@ impl Matched {
         assert!(is_first, "a group has one raft");
     }
 
+    #[cfg(test)]
+    pub(super) fn with_committed(cluster_committed: Option<LogId>) -> Self {
+        use openraft::type_config::TypeConfigExt as _;
+
+        let (_, metrics) = TypeConfig::watch_channel(RaftDataMetrics { cluster_committed, ..Default::default() });
+        Self(metrics.into())
+    }
+
     /// The commit index; 0 if none is known.
     pub(super) fn committed(&self) -> u64 {
         let committed = self.0.get().and_then(|metrics| metrics.borrow_watched().cluster_committed);

@@ -123,7 +123,12 @@ pub(super) mod tests {
         pace
     }
 
-    pub(in crate::network) fn is_paused(follower: &Arc<Follower>) -> bool {
+    /// Unlike [`is_paused`], this does not depend on how much time has passed since the last answer.
+    pub(in crate::network) fn is_marked_spare(follower: &Follower) -> bool {
+        follower.0.borrow().spare_until.is_some()
+    }
+
+    fn is_paused(follower: &Arc<Follower>) -> bool {
         in_pause(follower).wait().now_or_never().is_none()
     }
 

@@ -6,7 +6,7 @@ use tokio::sync::mpsc::Receiver;
 use tokio::time::Instant;
 
 use super::pace::Follower;
-use super::pace::tests::{extend_pause, is_paused, make_spare};
+use super::pace::tests::{extend_pause, is_marked_spare, make_spare};
 use super::*;
 use crate::clock::Clock;
 use crate::transport::memory::{Incoming, MemoryNetwork};
@@ -14,6 +14,7 @@ use crate::types::LeaderId;
 
 const LEADER: u64 = 1;
 const FOLLOWER: u64 = 2;
+const COMMITTED: u64 = 7;
 /// A timeout that no test reaches.
 const PATIENCE: Duration = Duration::from_secs(3_600);
 
@@ -29,7 +30,7 @@ impl Clock for StoppedClock {
     }
 }
 
-/// A request that commits this index, with or without an entry.
+/// A request with this commit index, and with or without the entry of that index.
 pub(super) fn request(commit: u64, has_entry: bool) -> AppendEntriesRequest<TypeConfig> {
     let leader_id = LeaderId { term: 1, node_id: LEADER };
     let log_id = LogId { leader_id, index: commit };
@@ -38,15 +39,15 @@ pub(super) fn request(commit: u64, has_entry: bool) -> AppendEntriesRequest<Type
     AppendEntriesRequest { vote, prev_log_id: None, entries, leader_commit: Some(log_id) }
 }
 
-/// A link to a follower that is spare.
-struct SpareLink {
+/// A link of a leader whose commit index is [`COMMITTED`].
+struct TestLink {
     link: Link,
     follower: Arc<Follower>,
     /// The streams that the link has opened.
     incoming: Receiver<Incoming>,
 }
 
-impl SpareLink {
+impl TestLink {
     async fn new() -> Self {
         let network = MemoryNetwork::new(1);
         let member = Member { node_key: [2; 32], address: "memory:2".to_owned() };
@@ -59,36 +60,38 @@ impl SpareLink {
             time: Arc::new(LedgerTime::new(Arc::new(StoppedClock), LEADER)),
             generation: 0,
             storage: Weak::new(),
-            matched: Matched::default(),
+            matched: Matched::with_committed(last_log_id(&request(COMMITTED, true))),
             confirmed: Confirmed::default(),
             followers: Followers::default(),
         });
         let follower = links.followers.get(FOLLOWER);
-        make_spare(&follower);
         let link = Factory { links }.new_client(FOLLOWER, &member).await;
         Self { link, follower, incoming }
     }
 }
 
 #[tokio::test]
-async fn a_follower_that_acknowledges_an_uncommitted_entry_gets_no_more_pauses() {
-    let SpareLink { mut link, follower, mut incoming } = SpareLink::new().await;
-    let request = request(2, true);
-    let answer: StreamAppendResult<TypeConfig> = Ok(last_log_id(&request));
-    let requests = stream::iter([request]).chain(stream::pending());
+async fn a_follower_is_spare_only_while_it_acknowledges_committed_entries() {
+    let TestLink { mut link, follower, mut incoming } = TestLink::new().await;
+    let requests = [COMMITTED, COMMITTED + 1].map(|index| request(index, true));
+    let acknowledged = requests.each_ref().map(last_log_id);
+    let requests = stream::iter(requests).chain(stream::pending());
     let mut answers = link.stream_append(requests, RPCOption::new(PATIENCE)).await.unwrap();
-    assert!(is_paused(&follower));
-
     let mut stream = incoming.try_recv().unwrap().duplex;
     let envelope = Envelope { kind: Kind::AppendAnswer, generation: 0, from: FOLLOWER, to: LEADER, wall_ms: 0 };
-    stream.sink.send(envelope.seal(&codec::encode(&answer).unwrap())).await.unwrap();
-    assert_eq!(answers.next().await.unwrap().unwrap(), answer);
-    assert!(!is_paused(&follower));
+
+    for (last, is_spare) in acknowledged.into_iter().zip([true, false]) {
+        let answer: StreamAppendResult<TypeConfig> = Ok(last);
+        stream.sink.send(envelope.seal(&codec::encode(&answer).unwrap())).await.unwrap();
+        assert_eq!(answers.next().await.unwrap().unwrap(), answer);
+        assert_eq!(is_marked_spare(&follower), is_spare, "after {last:?}");
+    }
 }
 
 #[tokio::test]
 async fn a_heartbeat_to_a_spare_follower_waits_until_the_follower_is_needed() {
-    let SpareLink { mut link, follower, mut incoming } = SpareLink::new().await;
+    let TestLink { mut link, follower, mut incoming } = TestLink::new().await;
+    make_spare(&follower);
     extend_pause(&mut link.heartbeats);
     let mut heartbeat = link.stream_append(stream::iter([request(1, false)]), RPCOption::new(PATIENCE));
     assert!(poll!(&mut heartbeat).is_pending());

@@ -211,13 +211,14 @@ fn offset(wall_ms: u64, boot_ms: u64) -> i64 {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};
 
     use super::*;
 
+    /// A clock that moves only when a test sets it.
     #[derive(Default)]
-    struct Script {
+    pub(crate) struct Script {
         wall: AtomicU64,
         boot: AtomicU64,
     }

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::pace::Follower;
 use super::pace::tests::{extend_pause, is_marked_spare, make_spare};
 use super::*;
-use crate::clock::Clock;
+use crate::ledger_time::tests::Script;
 use crate::transport::memory::{Incoming, MemoryNetwork};
 use crate::types::LeaderId;
 
@@ -17,18 +17,6 @@ const FOLLOWER: u64 = 2;
 const COMMITTED: u64 = 7;
 /// A timeout that no test reaches.
 const PATIENCE: Duration = Duration::from_secs(3_600);
-
-struct StoppedClock;
-
-impl Clock for StoppedClock {
-    fn wall_ms(&self) -> u64 {
-        0
-    }
-
-    fn boot_ms(&self) -> u64 {
-        0
-    }
-}
 
 /// A request with this commit index, and with or without the entry of that index.
 pub(super) fn request(commit: u64, has_entry: bool) -> AppendEntriesRequest<TypeConfig> {
@@ -57,7 +45,7 @@ impl TestLink {
             transport: Arc::new(transport),
             group: GroupId(0),
             raft_id: LEADER,
-            time: Arc::new(LedgerTime::new(Arc::new(StoppedClock), LEADER)),
+            time: Arc::new(LedgerTime::new(Arc::new(Script::default()), LEADER)),
             generation: 0,
             storage: Weak::new(),
             matched: Matched::with_committed(last_log_id(&request(COMMITTED, true))),

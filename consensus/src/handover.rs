@@ -1,8 +1,8 @@
 //! Hands leadership to another voter, and looks whether it got there.
 //!
-//! A leader that has offered its leadership takes no writes any more, and openraft knows no way back: where the successor
-//! does not take over, the others elect, an election timeout later. So only who answers and has nearly all of the log is
-//! asked, then the next one, and nobody where there is none: then this node goes on leading.
+//! A leader that has offered its leadership takes no more writes. If the successor does not take over within an election
+//! timeout, there is an election, which this node may win again. So only voters that answer and have nearly all of the log
+//! are asked, one after the other. If there is none, this node goes on leading.
 //!
 //! A leader that no majority answers does not choose a successor by these rules: it steps down in any case.
 
@@ -24,8 +24,8 @@ const NOBODY: u64 = 0;
 const LAG_MAX: u64 = 1_024;
 /// By then whoever is alive has answered a new leader, and its status shows that.
 const ANSWERED_MAX: Duration = Duration::from_secs(1);
-/// Taking over is a round of votes; who has not done it by then is not asked any longer.
-const TAKEN_OVER_MAX: Duration = Duration::from_millis(500);
+/// After this time, the next voter is asked. With the default settings, that is before this node starts an election.
+const TAKEN_OVER_MAX: Duration = Duration::from_millis(400);
 /// By then the others have elected.
 const ELECTED_MAX: Duration = Duration::from_secs(2);
 /// Those that are asked, one after another.
@@ -74,8 +74,9 @@ impl Consensus {
         let leader_id = LeaderId { term: term + 1, node_id: NOBODY };
         let vote = Vote { leader_id, committed: false };
         // The highest possible log id, or openraft would reject the request because this node's log is longer.
-        let request =
-            VoteRequest { vote, last_log_id: Some(LogId::new(leader_id, u64::MAX)), leadership_transfer: true };
+        let last_log_id = Some(LogId::new(leader_id, u64::MAX));
+        let own_vote = Vote::new_committed(term, self.links().raft_id);
+        let request = VoteRequest { vote, last_log_id, leadership_transfer_from: Some(own_vote) };
         if let Err(error) = self.raft().vote(request).await {
             tracing::warn!(%error, "raft refused the vote request that ends this node's leadership");
         }

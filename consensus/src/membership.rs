@@ -203,7 +203,6 @@ impl Consensus {
             return Ok(());
         }
         let member = Member { node_key: peer.node_key, address: peer.address };
-        // It ends a change that was left half done, too: whoever loses a vote by that one goes on as a learner.
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(peer.raft_id, member)])), Former::Learns).await
     }
 

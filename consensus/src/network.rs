@@ -11,10 +11,12 @@ use bytes::Bytes;
 use futures::{FutureExt, Stream, StreamExt};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
+use openraft::network::{
+    Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RaftNetworkFactory,
+};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, alias};
 
@@ -24,12 +26,13 @@ use crate::ledger_time::LedgerTime;
 use crate::state_store::KeptSnapshot;
 use crate::storage::Storage;
 use crate::transport::{Channel, Duplex, Peer, Transport, TransportError, broken};
-use crate::types::{Entry, LogId, Member, TypeConfig, Vote};
+use crate::types::{Member, TypeConfig, Vote};
 
 mod append;
 mod confirmed;
 pub(crate) mod envelope;
 mod matched;
+mod messages;
 mod pace;
 pub(crate) mod serve;
 mod snapshot;
@@ -37,11 +40,12 @@ mod snapshot;
 pub(crate) use confirmed::Confirmed;
 use envelope::{Envelope, Kind};
 pub(crate) use matched::Matched;
+use messages::{HeartbeatAnswer, VoteQuestion};
 pub(crate) use pace::Followers;
 use pace::Pace;
 
 type RpcError = RPCError<TypeConfig>;
-type AppendStream<'s> = BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>;
+type AppendStream<'s> = BoxStream<'s, Result<AppendResult<TypeConfig>, RpcError>>;
 
 /// What every link of a group needs.
 pub(crate) struct Links {
@@ -179,42 +183,27 @@ impl Link {
         codec::decode(&answer).map_err(|error| codec_error(&error))
     }
 
-    async fn append_once(
+    /// Sends a request without entries.
+    async fn send_heartbeat(
         &mut self,
         request: &AppendEntriesRequest<TypeConfig>,
         patience: Duration,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
         let body = append::encode(request).map_err(|error| codec_error(&error))?;
         self.heartbeats.wait().await;
         let round = self.links.confirmed.newest();
         let answer = self.ask(Kind::Append, &body, patience).await?;
-        let response: AppendEntriesResponse<TypeConfig> =
-            codec::decode(&answer).map_err(|error| codec_error(&error))?;
-        if let Some(lacking) = request.prev_log_id.filter(|_| response.is_conflict()) {
-            self.links.matched.check_lack(self.peer.raft_id, &lacking)?;
-        }
-        if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+        let answer: HeartbeatAnswer = codec::decode(&answer).map_err(|error| codec_error(&error))?;
+        let result = answer.into_result(request.prev_log_id).map_err(|error| network_error(&error))?;
+        self.links.matched.check(self.peer.raft_id, &result)?;
+        if !matches!(result, Err(AppendError::HigherVote(_))) {
             self.links.confirmed.note(request.vote.leader_id, self.peer.raft_id, round);
         }
-        Ok(response)
+        Ok(result)
     }
 }
 
-fn last_log_id(request: &AppendEntriesRequest<TypeConfig>) -> Option<LogId> {
-    request.entries.last().map(|entry: &Entry| entry.log_id).or(request.prev_log_id)
-}
-
-impl RaftNetworkV2<TypeConfig> for Link {
-    type SnapshotData = Arc<KeptSnapshot>;
-
-    async fn append_entries(
-        &mut self,
-        request: AppendEntriesRequest<TypeConfig>,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
-        self.append_once(&request, option.hard_ttl()).await
-    }
-
+impl NetStreamAppend<TypeConfig> for Link {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
@@ -233,9 +222,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
             // than a frame of the vote channel.
             let second = input.next().now_or_never();
             if matches!(second, Some(None)) && first.entries.is_empty() {
-                let (previous, last) = (first.prev_log_id, last_log_id(&first));
-                let response = self.append_once(&first, option.hard_ttl()).await?;
-                let result = response.into_stream_result(previous, last);
+                let result = self.send_heartbeat(&first, option.hard_ttl()).await?;
                 return Ok(Box::pin(futures::stream::iter([Ok(result)])) as AppendStream<'s>);
             }
             let head = std::iter::once(first).chain(second.flatten());
@@ -243,13 +230,15 @@ impl RaftNetworkV2<TypeConfig> for Link {
             append::pipeline(&self.links, &self.peer, requests).await
         })
     }
+}
 
+impl NetVote<TypeConfig> for Link {
     async fn vote(
         &mut self,
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.ask_encoded(Kind::Vote, &request, option.hard_ttl()).await
+        self.ask_encoded(Kind::Vote, &VoteQuestion::of(&request), option.hard_ttl()).await
     }
 
     async fn pre_vote(
@@ -257,8 +246,12 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.ask_encoded(Kind::PreVote, &request, option.hard_ttl()).await
+        self.ask_encoded(Kind::PreVote, &VoteQuestion::of(&request), option.hard_ttl()).await
     }
+}
+
+impl NetSnapshot<TypeConfig> for Link {
+    type SnapshotData = Arc<KeptSnapshot>;
 
     async fn full_snapshot(
         &mut self,
@@ -273,13 +266,22 @@ impl RaftNetworkV2<TypeConfig> for Link {
             sent = send => sent.map_err(|error| StreamingError::Unreachable(Unreachable::new(&error))),
         }
     }
+}
 
+impl NetTransferLeader<TypeConfig> for Link {
     async fn transfer_leader(
         &mut self,
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
         self.ask_encoded(Kind::Transfer, &request, option.hard_ttl()).await
+    }
+}
+
+impl NetBackoff<TypeConfig> for Link {
+    /// `None` selects the pauses in `settings.rs`.
+    fn backoff(&self) -> Option<Backoff> {
+        None
     }
 }
 

@@ -84,7 +84,7 @@ impl Tuning {
             broadcast_submitted_on_append: Some(true),
             api_channel_size: Some(4_096),
             notification_channel_size: Some(16_384),
-            backoff: "100ms 200ms ..1000ms".to_owned(),
+            backoff: Some("100ms 200ms ..1000ms".to_owned()),
             ..openraft::Config::default()
         }
     }

@@ -24,7 +24,9 @@ impl openraft::RaftTypeConfig for TypeConfig {
     type Term = u64;
     type LeaderId = LeaderId;
     type Vote = RaftVote<LeaderId>;
-    type Payload = openraft::EntryPayload<Payload, u64, Member>;
+    type Membership = Membership;
+    type MembershipEdit = openraft::ChangeMembers<u64, Member>;
+    type Payload = openraft::EntryPayload<Payload, Membership>;
     type Entry = openraft::Entry<<LeaderId as RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = TokioRuntime;
     type Responder<T>

@@ -17,7 +17,6 @@ struct Layer {
 const HTTP: &[&str] = &["axum", "hyper", "reqwest", "quinn", "ractor", "ractor_cluster"];
 
 const LAYERS: &[Layer] = &[
-    Layer { name: "base2histogram", sees: &[], may_not_name: &[], may_not_reach: &[] },
     Layer {
         name: "quorla-api",
         sees: &[],

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
     use crate::types::Member;
 
-    fn check(payload: EntryPayload<Payload, u64, Member>) {
+    fn check(payload: EntryPayload<Payload, Membership>) {
         let log_id = LogId { leader_id: LeaderId { term: 3, node_id: 9 }, index: 77 };
         let entry = Entry { log_id, payload };
         let mut bytes = Vec::new();

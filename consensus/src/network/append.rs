@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use futures::{Stream, StreamExt};
-use openraft::errors::{NetworkError, RPCError};
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, StreamAppendResult};
 use tokio::time::{Instant, timeout_at};
 
 use super::envelope::Kind;
@@ -141,6 +140,9 @@ where
             pace.wait().await;
         }
     }
+    // The end counts as a request, which the follower answers by ending its side. openraft waits for that, even if it has
+    // stopped replicating, so a silent follower must run into the timeout.
+    sent.fetch_add(1, Ordering::Relaxed);
     sink.finish().await.map_err(|error| network_error(&error))
 }
 
@@ -183,19 +185,17 @@ impl Answers {
         }
     }
 
-    fn read(&self, body: &[u8]) -> Result<StreamAppendResult<TypeConfig>, RpcError> {
-        let result = codec::decode(body).map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
-        match &result {
-            Ok(Some(LogId { index, .. })) => {
-                self.follower.note_answer(*index, self.links.matched.committed(), Instant::now());
-            }
-            Err(StreamAppendError::Conflict(lacking)) => self.links.matched.check_lack(self.peer, lacking)?,
-            Ok(None) | Err(StreamAppendError::HigherVote(_)) => {}
+    fn read(&self, body: &[u8]) -> Result<AppendResult<TypeConfig>, RpcError> {
+        let answer: StreamAppendResult<TypeConfig> = codec::decode(body).map_err(|error| codec_error(&error))?;
+        let result = answer.map_err(AppendError::from);
+        self.links.matched.check(self.peer, &result)?;
+        if let Ok(Some(LogId { index, .. })) = result {
+            self.follower.note_answer(index, self.links.matched.committed(), Instant::now());
         }
         Ok(result)
     }
 
-    async fn next(state: Option<Self>) -> Option<(Result<StreamAppendResult<TypeConfig>, RpcError>, Option<Self>)> {
+    async fn next(state: Option<Self>) -> Option<(Result<AppendResult<TypeConfig>, RpcError>, Option<Self>)> {
         let mut answers = state?;
         let received = match answers.recv().await {
             Ok(None) => return None,

@@ -9,11 +9,12 @@ use std::sync::OnceLock;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{RPCError, Unreachable};
 use openraft::metrics::RaftDataMetrics;
+use openraft::raft::{AppendError, AppendResult};
 use openraft::type_config::alias::WatchReceiverOf;
 
 use super::RpcError;
 use super::serve::Raft;
-use crate::types::{LogId, TypeConfig};
+use crate::types::TypeConfig;
 
 /// While this node leads: the last entry that each member is known to have, and the commit index. Both are unknown
 /// until raft has started.
@@ -28,7 +29,7 @@ impl Matched {
     }
 
     #[cfg(test)]
-    pub(super) fn with_committed(cluster_committed: Option<LogId>) -> Self {
+    pub(super) fn with_committed(cluster_committed: Option<crate::types::LogId>) -> Self {
         use openraft::type_config::TypeConfigExt as _;
 
         let (_, metrics) = TypeConfig::watch_channel(RaftDataMetrics { cluster_committed, ..Default::default() });
@@ -41,8 +42,9 @@ impl Matched {
         committed.map_or(0, |committed| committed.index)
     }
 
-    /// Fails if a member lacks an entry that it had acknowledged.
-    pub(super) fn check_lack(&self, member: u64, lacking: &LogId) -> Result<(), RpcError> {
+    /// Fails if a member answers that it lacks an entry which it had acknowledged.
+    pub(super) fn check(&self, member: u64, answer: &AppendResult<TypeConfig>) -> Result<(), RpcError> {
+        let Err(AppendError::Conflict { log_id: lacking, .. }) = answer else { return Ok(()) };
         let Some(metrics) = self.0.get() else { return Ok(()) };
         let matched = metrics.borrow_watched().replication.as_ref().and_then(|progress| *progress.get(&member)?);
         match matched {

@@ -7,11 +7,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::StreamExt;
 use openraft::async_runtime::WatchReceiver;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError, StreamAppendError, VoteRequest};
 use openraft::storage::Snapshot;
 use tokio::sync::oneshot;
 
 use super::envelope::{self, Envelope, Kind};
+use super::messages::{HeartbeatAnswer, VoteQuestion};
 use super::snapshot::{self, Answer, Head, Pieces};
 use super::{Links, append};
 use crate::codec;
@@ -104,11 +105,11 @@ impl Server {
                     self.answer(to, kind, sink, &response).await?;
                 }
                 Kind::Vote => {
-                    let response = self.raft.vote(codec::decode(&body).map_err(broken)?).await.map_err(broken)?;
+                    let response = self.raft.vote(self.vote_request(&body)?).await.map_err(broken)?;
                     self.answer(to, kind, sink, &response).await?;
                 }
                 Kind::PreVote => {
-                    let response = self.raft.pre_vote(codec::decode(&body).map_err(broken)?).await.map_err(broken)?;
+                    let response = self.raft.pre_vote(self.vote_request(&body)?).await.map_err(broken)?;
                     self.answer(to, kind, sink, &response).await?;
                 }
                 Kind::Transfer => {
@@ -122,6 +123,11 @@ impl Server {
         Ok(())
     }
 
+    fn vote_request(&self, body: &[u8]) -> Result<VoteRequest<TypeConfig>, TransportError> {
+        let question: VoteQuestion = codec::decode(body).map_err(broken)?;
+        Ok(question.into_request(self.raft.server_metrics().borrow_watched().vote))
+    }
+
     /// Answers a request without entries. It names the last entry that this storage acknowledged to the leader, because
     /// openraft searches for the end of a follower's log only with requests that have entries. If that entry is missing
     /// here, the log lost it, and this storage must not act under its Raft id any more (R2): it gives no answer and
@@ -129,18 +135,18 @@ impl Server {
     async fn take_heartbeat(
         &self,
         request: AppendEntriesRequest<TypeConfig>,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, TransportError> {
+    ) -> Result<HeartbeatAnswer, TransportError> {
         let acknowledged = request.prev_log_id.filter(|_| request.entries.is_empty());
-        let response = self.raft.append_entries(request).await.map_err(broken)?;
+        let result = self.raft.append_entries(request).await.map_err(broken)?;
         match acknowledged {
-            Some(lost) if response.is_conflict() => {
+            Some(lost) if matches!(result, Err(AppendError::Conflict { .. })) => {
                 self.raft.runtime_config().elect(false);
                 if let Some(storage) = self.links.storage.upgrade() {
                     storage.lost(lost.index);
                 }
                 Err(broken(format_args!("entry {} was acknowledged here and is missing", lost.index)))
             }
-            _ => Ok(response),
+            _ => Ok(HeartbeatAnswer::of(&result)),
         }
     }
 
@@ -154,7 +160,8 @@ impl Server {
         let requests = Requests { server: self.clone(), from, source, sender, served };
         let mut answers = std::pin::pin!(self.raft.stream_append(futures::stream::unfold(requests, Requests::next)));
         while let Some(answer) = answers.next().await {
-            let answer = answer.map_err(broken)?;
+            // The released format has no room for openraft's hint where the logs differ. The leader searches instead.
+            let answer = answer.map_err(broken)?.map_err(StreamAppendError::from);
             let to = *senders_id.borrow();
             self.answer(to, Kind::Append, sink.as_mut(), &answer).await?;
         }

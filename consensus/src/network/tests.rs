@@ -2,6 +2,7 @@
 
 use futures::{poll, stream};
 use openraft::EntryPayload;
+use openraft::raft::StreamAppendResult;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::Instant;
 
@@ -10,7 +11,7 @@ use super::pace::tests::{extend_pause, is_marked_spare, make_spare};
 use super::*;
 use crate::ledger_time::tests::Script;
 use crate::transport::memory::{Incoming, MemoryNetwork};
-use crate::types::LeaderId;
+use crate::types::{Entry, LeaderId, LogId};
 
 const LEADER: u64 = 1;
 const FOLLOWER: u64 = 2;
@@ -48,7 +49,7 @@ impl TestLink {
             time: Arc::new(LedgerTime::new(Arc::new(Script::default()), LEADER)),
             generation: 0,
             storage: Weak::new(),
-            matched: Matched::with_committed(last_log_id(&request(COMMITTED, true))),
+            matched: Matched::with_committed(request(COMMITTED, true).leader_commit),
             confirmed: Confirmed::default(),
             followers: Followers::default(),
         });
@@ -58,20 +59,24 @@ impl TestLink {
     }
 }
 
+async fn acknowledge(stream: &mut Duplex, last: Option<LogId>) {
+    let envelope = Envelope { kind: Kind::AppendAnswer, generation: 0, from: FOLLOWER, to: LEADER, wall_ms: 0 };
+    let answer: StreamAppendResult<TypeConfig> = Ok(last);
+    stream.sink.send(envelope.seal(&codec::encode(&answer).unwrap())).await.unwrap();
+}
+
 #[tokio::test]
 async fn a_follower_is_spare_only_while_it_acknowledges_committed_entries() {
     let TestLink { mut link, follower, mut incoming } = TestLink::new().await;
     let requests = [COMMITTED, COMMITTED + 1].map(|index| request(index, true));
-    let acknowledged = requests.each_ref().map(last_log_id);
+    let acknowledged = requests.each_ref().map(|request| request.leader_commit);
     let requests = stream::iter(requests).chain(stream::pending());
     let mut answers = link.stream_append(requests, RPCOption::new(PATIENCE)).await.unwrap();
     let mut stream = incoming.try_recv().unwrap().duplex;
-    let envelope = Envelope { kind: Kind::AppendAnswer, generation: 0, from: FOLLOWER, to: LEADER, wall_ms: 0 };
 
     for (last, is_spare) in acknowledged.into_iter().zip([true, false]) {
-        let answer: StreamAppendResult<TypeConfig> = Ok(last);
-        stream.sink.send(envelope.seal(&codec::encode(&answer).unwrap())).await.unwrap();
-        assert_eq!(answers.next().await.unwrap().unwrap(), answer);
+        acknowledge(&mut stream, last).await;
+        assert_eq!(answers.next().await.unwrap().unwrap(), Ok(last));
         assert_eq!(is_marked_spare(&follower), is_spare, "after {last:?}");
     }
 }
@@ -88,4 +93,17 @@ async fn a_heartbeat_to_a_spare_follower_waits_until_the_follower_is_needed() {
     follower.note_read(Instant::now());
     assert!(poll!(&mut heartbeat).is_pending());
     assert_eq!(incoming.try_recv().unwrap().channel, Channel::VOTE);
+}
+
+#[tokio::test]
+async fn replication_that_has_ended_does_not_wait_for_a_silent_follower_for_ever() {
+    let TestLink { mut link, mut incoming, .. } = TestLink::new().await;
+    let requests = stream::iter([request(COMMITTED, true)]);
+    let mut answers = link.stream_append(requests, RPCOption::new(PATIENCE)).await.unwrap();
+    let mut stream = incoming.try_recv().unwrap().duplex;
+    acknowledge(&mut stream, None).await;
+
+    assert_eq!(answers.next().await.unwrap().unwrap(), Ok(None));
+    assert!(matches!(answers.next().await, Some(Err(RPCError::Unreachable(_)))));
+    assert!(answers.next().await.is_none());
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorla_consensus::{Lane, ProposeError, ReadError, ReadLevel, Tuning};
 use quorla_ledger::reply::Reply;
 
-use crate::cluster::{Cluster, PATIENCE, fast, key};
+use crate::cluster::{Cluster, Node, PATIENCE, fast, key};
 use crate::commands;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -116,6 +116,19 @@ async fn leadership_is_handed_over_when_asked() {
     // Nobody may have answered it yet.
     let back = target.consensus.hand_over(|peer| (peer.raft_id == leader.raft_id()).then_some(())).await;
     assert!(back.is_ok(), "{back:?}");
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_next_voter_is_asked_if_the_first_does_not_take_over() {
+    let cluster = Cluster::of(3, fast()).await;
+    let leader = cluster.leader().await;
+    let others: Vec<_> = cluster.all().filter(|node| node.key != leader.key).collect();
+    let mut status = leader.consensus.status();
+    status.wait_for(|status| status.progress.iter().all(|member| member.stalled_since_ms.is_none())).await.unwrap();
+    cluster.network.partition(&[others[0].key], &[leader.key, others[1].key]);
+    let successor = leader.consensus.hand_over(|peer| Some(peer.node_key != others[0].key)).await.unwrap();
+    assert_eq!(successor.raft_id, others[1].raft_id());
     cluster.stop_all().await;
 }
 
@@ -237,6 +250,46 @@ async fn a_quorum_round_starts_after_the_call() {
     let after = tokio::time::timeout(Duration::from_secs(30), leader.consensus.quorum_round()).await;
     assert!(matches!(after, Ok(Err(_))));
     cluster.network.heal();
+    cluster.stop_all().await;
+}
+
+/// Runs on one thread, so that no frame passes while the links are changed.
+#[tokio::test]
+async fn answers_that_were_sent_before_a_quorum_round_do_not_confirm_it() {
+    // The only heartbeats are those of quorum rounds.
+    let tuning = Tuning { heartbeat_ms: 60_000, election_timeout_ms: 180_000, silence_ms_max: 180_000, ..fast() };
+    let cluster = Cluster::of(3, tuning).await;
+    let (leader, network) = (cluster.leader().await, &cluster.network);
+    cluster.assert_agreement().await;
+    let followers: Vec<_> = cluster.all().filter(|node| node.key != leader.key).collect();
+    followers.iter().for_each(|node| network.cut_one_way(node.key, leader.key));
+    let index = leader.status().applied_index + 1;
+    let proposer = leader.consensus.clone();
+    let proposed = tokio::spawn(async move { proposer.propose(Lane::Client, commands::register(1)).await });
+    for node in &followers {
+        node.consensus.status().wait_for(|status| status.last_log_index >= Some(index)).await.unwrap();
+    }
+    let let_only_answers_pass = |from: &[&Node]| {
+        network.mend_links();
+        followers.iter().for_each(|node| network.cut_one_way(leader.key, node.key));
+        let others = followers.iter().filter(|node| from.iter().all(|passing| passing.key != node.key));
+        others.for_each(|node| network.cut_one_way(node.key, leader.key));
+    };
+    let_only_answers_pass(&[]);
+    let held = network.harm().held;
+
+    let (round, ()) = tokio::join!(leader.consensus.quorum_round(), async {
+        // The round has begun when its heartbeats are held.
+        while network.harm().held == held {
+            tokio::task::yield_now().await;
+        }
+        // The first answer commits the entry, and the leader tells that to both followers in a request without entries.
+        let_only_answers_pass(&followers[..1]);
+        proposed.await.unwrap().unwrap();
+        // The second answer to the entry looks like an answer to that request.
+        let_only_answers_pass(&followers);
+    });
+    assert!(round.is_err(), "R13, R16");
     cluster.stop_all().await;
 }
 

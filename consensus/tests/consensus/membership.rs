@@ -219,20 +219,22 @@ async fn a_new_leader_counts_on_nobody_who_has_not_answered_it() {
     cluster.stop_all().await;
 }
 
-/// A demotion is left half done. Whoever it takes the vote from goes on receiving the log, whichever change ends it.
+/// A demotion is left half done. Whoever it takes the vote from goes on receiving the log, also if a learner is added first.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_admitted_in_the_middle_of_a_change_throws_nobody_out() {
     let mut cluster = Cluster::of(5, fast()).await;
     let leader = cluster.position_of(cluster.leader().await);
     let (heir, demoted) = ((leader + 1) % 5, (leader + 2) % 5);
     let demoted_id = cluster.node(demoted).raft_id();
+    // A change of only one voter would be made in one step.
+    let both_demoted = BTreeSet::from([demoted_id, cluster.node((leader + 3) % 5).raft_id()]);
     wait_for_voters(&cluster, &cluster.all().map(Node::raft_id).collect()).await;
     // The change reaches one node and is committed by nobody, and without that node nobody is elected.
     cluster.stop(demoted).await;
     let others: Vec<[u8; 32]> = (0..5).filter(|other| ![leader, heir].contains(other)).map(key).collect();
     cluster.network.partition(&[key(leader), key(heir)], &others);
     let proposer = cluster.node(leader).consensus.clone();
-    let proposed = tokio::spawn(async move { proposer.demote(BTreeSet::from([demoted_id])).await });
+    let proposed = tokio::spawn(async move { proposer.demote(both_demoted).await });
     let mut status = cluster.node(heir).consensus.status();
     tokio::time::timeout(PATIENCE, status.wait_for(|status| status.is_joint)).await.unwrap().unwrap();
     cluster.stop(leader).await;
@@ -248,6 +250,7 @@ async fn who_is_admitted_in_the_middle_of_a_change_throws_nobody_out() {
         }
     };
     tokio::time::timeout(PATIENCE, added).await.expect("it admits somebody");
+    next.consensus.settle().await.unwrap();
     let mut status = next.consensus.status();
     let learns = |status: &Status, raft_id| status.learners.iter().any(|peer| peer.raft_id == raft_id);
     let admitted = status.wait_for(|status| !status.is_joint && learns(status, 12_345));
@@ -274,7 +277,7 @@ async fn a_stranger_with_a_members_id_is_not_answered() {
     cluster.stop_all().await;
 }
 
-/// A request for a vote as a member writes it: the envelope, then openraft's request.
+/// A request for a vote as a member writes it: the envelope, then the request.
 fn vote_frame(from: u64, to: u64, term: u64) -> bytes::Bytes {
     let (version, vote_kind, generation) = (2, 3, 0);
     let mut frame = vec![version, vote_kind, generation, generation];

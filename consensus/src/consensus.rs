@@ -22,7 +22,7 @@ use crate::ledger_time::LedgerTime;
 use crate::log_store::LogStore;
 use crate::membership::Admissions;
 use crate::network::serve::{Raft, Server};
-use crate::network::{Confirmed, Factory, Followers, Links, Matched};
+use crate::network::{Factory, Followers, Links, Matched};
 use crate::owner;
 use crate::proposer::{Lane, Proposer};
 use crate::rounds::Rounds;
@@ -101,7 +101,6 @@ impl Consensus {
             generation,
             storage: Arc::downgrade(&storage),
             matched: Matched::default(),
-            confirmed: Confirmed::default(),
             followers: Followers::default(),
         });
         let raft = start_raft(&tuning, group, &links, &opened).await?;

@@ -15,8 +15,8 @@ use openraft::network::{
     Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RaftNetworkFactory,
 };
 use openraft::raft::{
-    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use openraft::{OptionalSend, alias};
 
@@ -29,7 +29,6 @@ use crate::transport::{Channel, Duplex, Peer, Transport, TransportError, broken}
 use crate::types::{Member, TypeConfig, Vote};
 
 mod append;
-mod confirmed;
 pub(crate) mod envelope;
 mod matched;
 mod messages;
@@ -37,7 +36,6 @@ mod pace;
 pub(crate) mod serve;
 mod snapshot;
 
-pub(crate) use confirmed::Confirmed;
 use envelope::{Envelope, Kind};
 pub(crate) use matched::Matched;
 use messages::{HeartbeatAnswer, VoteQuestion};
@@ -58,7 +56,6 @@ pub(crate) struct Links {
     /// Not kept open by a link that openraft has not let go of yet.
     pub(crate) storage: Weak<Storage>,
     pub(crate) matched: Matched,
-    pub(crate) confirmed: Confirmed,
     pub(crate) followers: Followers,
 }
 
@@ -191,14 +188,10 @@ impl Link {
     ) -> Result<AppendResult<TypeConfig>, RpcError> {
         let body = append::encode(request).map_err(|error| codec_error(&error))?;
         self.heartbeats.wait().await;
-        let round = self.links.confirmed.newest();
         let answer = self.ask(Kind::Append, &body, patience).await?;
         let answer: HeartbeatAnswer = codec::decode(&answer).map_err(|error| codec_error(&error))?;
         let result = answer.into_result(request.prev_log_id).map_err(|error| network_error(&error))?;
         self.links.matched.check(self.peer.raft_id, &result)?;
-        if !matches!(result, Err(AppendError::HigherVote(_))) {
-            self.links.confirmed.note(request.vote.leader_id, self.peer.raft_id, round);
-        }
         Ok(result)
     }
 }

@@ -100,7 +100,7 @@ impl RoundRunner {
             return self.rounds.wake.notified().await;
         }
         match self.router.route() {
-            Route::Local(leader) => answer(waiting, &self.local(leader).await),
+            Route::Local(_) => answer(waiting, &self.local().await),
             Route::Remote(peer, leader) => {
                 let refusal = Err(NotLeader { leader: Some(peer.clone()) });
                 let (here, anywhere): (Vec<Waiting>, Vec<Waiting>) =
@@ -116,17 +116,13 @@ impl RoundRunner {
         }
     }
 
-    async fn local(&mut self, leader: LeaderId) -> Answer {
-        let voters = self.router.voters();
-        let reading = async {
-            let round = self.links.confirmed.begin();
-            let option = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(PATIENCE);
-            let linearizer = self.raft.get_read_linearizer(option).await.ok()?;
-            self.links.confirmed.wait(leader, round, &voters).await;
-            Some(linearizer.read_log_id().index())
-        };
-        let index = tokio::time::timeout(PATIENCE, reading).await.ok().flatten();
-        index.ok_or_else(|| NotLeader { leader: self.router.leader() })
+    /// R13, R16: openraft counts only answers to heartbeats and entries that it sends after this call.
+    async fn local(&mut self) -> Answer {
+        let option = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(PATIENCE);
+        match tokio::time::timeout(PATIENCE, self.raft.get_read_linearizer(option)).await {
+            Ok(Ok(linearizer)) => Ok(linearizer.read_log_id().index()),
+            Ok(Err(_)) | Err(_) => Err(NotLeader { leader: self.router.leader() }),
+        }
     }
 
     async fn remote(&mut self, peer: &Peer, leader: LeaderId) -> Option<u64> {

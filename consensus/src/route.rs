@@ -73,11 +73,6 @@ impl Router {
         }
     }
 
-    /// The voters; two sets during a change of the membership.
-    pub(crate) fn voters(&self) -> Vec<BTreeSet<u64>> {
-        self.metrics.borrow_watched().membership_config.membership().get_joint_config().clone()
-    }
-
     /// Whether there was contact lately: with the leader, or with a majority if this node leads.
     fn is_heard(&self, leader: u64, metrics: &RaftServerMetrics<TypeConfig>) -> bool {
         let heard_ms = self.heard_ms_of(leader, metrics);

@@ -50,7 +50,6 @@ impl TestLink {
             generation: 0,
             storage: Weak::new(),
             matched: Matched::with_committed(request(COMMITTED, true).leader_commit),
-            confirmed: Confirmed::default(),
             followers: Followers::default(),
         });
         let follower = links.followers.get(FOLLOWER);

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
@@ -16,6 +17,12 @@ use crate::ledger_time::LedgerTime;
 use crate::network::serve::Raft;
 use crate::transport::Peer;
 use crate::types::{LeaderId, TypeConfig};
+
+type ServerMetrics = RaftServerMetrics<TypeConfig>;
+
+/// On a follower, openraft's metrics change with every message of the leader. A task that waits for other changes is woken
+/// by these at most this often.
+const CONTACT_PAUSE: Duration = Duration::from_millis(5);
 
 /// Where a command goes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +39,9 @@ pub(crate) enum Route {
 #[derive(Clone)]
 pub(crate) struct Router {
     raft_id: u64,
-    metrics: WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>,
+    metrics: WatchReceiverOf<TypeConfig, ServerMetrics>,
+    /// The metrics at the last change, without the time of the last contact.
+    seen: ServerMetrics,
     time: Arc<LedgerTime>,
     silence_ms_max: u64,
     cut_off: watch::Receiver<bool>,
@@ -40,7 +49,9 @@ pub(crate) struct Router {
 
 impl Router {
     pub(crate) fn new(raft: &Raft, time: Arc<LedgerTime>, silence_ms_max: u64, cut_off: watch::Receiver<bool>) -> Self {
-        Self { raft_id: *raft.node_id(), metrics: raft.server_metrics(), time, silence_ms_max, cut_off }
+        let metrics = raft.server_metrics();
+        let seen = without_contact(&metrics.borrow_watched());
+        Self { raft_id: *raft.node_id(), metrics, seen, time, silence_ms_max, cut_off }
     }
 
     pub(crate) fn route(&self) -> Route {
@@ -74,7 +85,7 @@ impl Router {
     }
 
     /// Whether there was contact lately: with the leader, or with a majority if this node leads.
-    fn is_heard(&self, leader: u64, metrics: &RaftServerMetrics<TypeConfig>) -> bool {
+    fn is_heard(&self, leader: u64, metrics: &ServerMetrics) -> bool {
         let heard_ms = self.heard_ms_of(leader, metrics);
         heard_ms.is_some_and(|heard_ms| self.time.boot_ms().saturating_sub(heard_ms) <= self.silence_ms_max)
     }
@@ -87,7 +98,7 @@ impl Router {
         self.heard_ms_of(leader, &metrics)
     }
 
-    fn heard_ms_of(&self, leader: u64, metrics: &RaftServerMetrics<TypeConfig>) -> Option<u64> {
+    fn heard_ms_of(&self, leader: u64, metrics: &ServerMetrics) -> Option<u64> {
         if leader != self.raft_id {
             return self.time.heard_ms(leader);
         }
@@ -103,6 +114,55 @@ impl Router {
 
     /// Waits until leadership or membership may have changed; `false` when raft is gone. Silence changes nothing here.
     pub(crate) async fn changed(&mut self) -> bool {
-        self.metrics.changed().await.is_ok()
+        while self.metrics.changed().await.is_ok() {
+            let newest = without_contact(&self.metrics.borrow_watched());
+            if newest != self.seen {
+                self.seen = newest;
+                return true;
+            }
+            tokio::time::sleep(CONTACT_PAUSE).await;
+        }
+        false
+    }
+}
+
+fn without_contact(metrics: &ServerMetrics) -> ServerMetrics {
+    ServerMetrics { last_leader_contact: None, ..metrics.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+    use openraft::async_runtime::watch::WatchSender as _;
+    use openraft::metrics::SerdeInstant;
+    use openraft::type_config::TypeConfigExt as _;
+
+    use super::*;
+    use crate::ledger_time::tests::Script;
+    use crate::types::Vote;
+
+    #[tokio::test]
+    async fn a_message_of_the_same_leader_is_no_change() {
+        let seen = ServerMetrics {
+            id: 1,
+            vote: Vote::new(1, 2),
+            state: ServerState::Follower,
+            current_leader: None,
+            last_leader_contact: None,
+            membership_config: Arc::default(),
+            committed_membership_config: Arc::default(),
+        };
+        let (sender, metrics) = TypeConfig::watch_channel(seen.clone());
+        let time = Arc::new(LedgerTime::new(Arc::new(Script::default()), 1));
+        let (_, cut_off) = watch::channel(false);
+        let mut router = Router { raft_id: 1, metrics, seen: seen.clone(), time, silence_ms_max: 0, cut_off };
+
+        let last_leader_contact = Some(SerdeInstant::new(TypeConfig::now()));
+        sender.send(ServerMetrics { last_leader_contact, ..seen.clone() }).unwrap();
+        assert_eq!(router.changed().now_or_never(), None);
+        sender.send(ServerMetrics { current_leader: Some(2), ..seen }).unwrap();
+        assert_eq!(router.changed().now_or_never(), Some(true));
+        drop(sender);
+        assert!(!router.changed().await);
     }
 }

@@ -259,7 +259,7 @@ pub enum HandOverError {
     /// No voter that may lead answers and has nearly all of the log; this node goes on.
     #[error("hand leadership over: no other voter is fit for it now")]
     NobodyFits,
-    /// Those that were asked did not take it, and nobody else is known to lead yet.
+    /// Those that were asked did not take it. This node leads again, or no leader is known yet.
     #[error("hand leadership over: nobody took it in time")]
     NotTaken,
 }

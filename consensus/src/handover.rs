@@ -24,9 +24,9 @@ const NOBODY: u64 = 0;
 const LAG_MAX: u64 = 1_024;
 /// By then whoever is alive has answered a new leader, and its status shows that.
 const ANSWERED_MAX: Duration = Duration::from_secs(1);
-/// After this time, the next voter is asked. With the default settings, that is before this node starts an election.
-const TAKEN_OVER_MAX: Duration = Duration::from_millis(400);
-/// By then the others have elected.
+/// After this time at most, the next voter is asked.
+const TAKEN_OVER_MAX: Duration = Duration::from_millis(500);
+/// By then an election has ended.
 const ELECTED_MAX: Duration = Duration::from_secs(2);
 /// Those that are asked, one after another.
 const ASKED_MAX: usize = 3;
@@ -43,12 +43,14 @@ impl Consensus {
         // A change that can't be committed must not keep a node from stopping.
         let turn = tokio::time::timeout(ELECTED_MAX, self.membership_turn().acquire()).await;
         let _turn = turn.map_err(|_| HandOverError::NotTaken)?.map_err(|_| HandOverError::NotLeader)?;
+        // The next voter must be asked before this node starts an election.
+        let patience = TAKEN_OVER_MAX.min(Duration::from_millis(self.raft().config().election_timeout_min * 9 / 10));
         for successor in &successors {
             tracing::info!(successor = successor.raft_id, "leadership is handed over");
             let asked = self.raft().trigger().transfer_leader(successor.raft_id).await;
             asked.map_err(|_| HandOverError::NotLeader)?;
             let taken_over = status.wait_for(is_led_elsewhere);
-            if tokio::time::timeout(TAKEN_OVER_MAX, taken_over).await.is_ok() {
+            if tokio::time::timeout(patience, taken_over).await.is_ok() {
                 return Ok(successor.clone());
             }
         }

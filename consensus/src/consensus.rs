@@ -278,7 +278,7 @@ impl Consensus {
         }
     }
 
-    /// openraft's workers let go of the stores a moment after it has ended; then another start finds them closed.
+    /// Waits until openraft's workers have dropped the state. Replication to a silent follower can keep the log open longer.
     async fn wait_released(&self) {
         for _ in 0..RELEASE_LOOKS {
             if self.state().is_last_handle() {

@@ -9,7 +9,6 @@ use futures::StreamExt;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::{AppendEntriesRequest, AppendError, StreamAppendError, VoteRequest};
 use openraft::storage::Snapshot;
-use tokio::sync::oneshot;
 
 use super::envelope::{self, Envelope, Kind};
 use super::messages::{HeartbeatAnswer, VoteQuestion};
@@ -154,10 +153,7 @@ impl Server {
     pub(crate) async fn serve_append(&self, from: [u8; 32], duplex: Duplex) -> Result<(), TransportError> {
         let Duplex { mut sink, source } = duplex;
         let (sender, senders_id) = tokio::sync::watch::channel(0);
-        // openraft reads them in a task of its own. That is to end with this call, not with the next word of a peer that may
-        // be dead: it holds the state.
-        let (_serving, served) = oneshot::channel();
-        let requests = Requests { server: self.clone(), from, source, sender, served };
+        let requests = Requests { server: self.clone(), from, source, sender };
         let mut answers = std::pin::pin!(self.raft.stream_append(futures::stream::unfold(requests, Requests::next)));
         while let Some(answer) = answers.next().await {
             // The released format has no room for openraft's hint where the logs differ. The leader searches instead.
@@ -205,19 +201,11 @@ struct Requests {
     from: [u8; 32],
     source: Box<dyn FrameSource>,
     sender: tokio::sync::watch::Sender<u64>,
-    /// Resolves once nobody waits for answers any more.
-    served: oneshot::Receiver<()>,
 }
 
 impl Requests {
     async fn next(mut self) -> Option<(AppendEntriesRequest<TypeConfig>, Self)> {
-        let Self { server, from, source, sender, served } = &mut self;
-        let read = tokio::select! {
-            biased;
-            _ = served => return None,
-            read = read_append(server, *from, source.as_mut(), sender) => read,
-        };
-        match read {
+        match self.read().await {
             Ok(request) => request.map(|request| (request, self)),
             Err(error) => {
                 tracing::debug!(%error, "replication from a member broke");
@@ -225,19 +213,14 @@ impl Requests {
             }
         }
     }
-}
 
-async fn read_append(
-    server: &Server,
-    from: [u8; 32],
-    source: &mut dyn FrameSource,
-    sender: &tokio::sync::watch::Sender<u64>,
-) -> Result<Option<AppendEntriesRequest<TypeConfig>>, TransportError> {
-    let Some(frame) = source.recv().await? else { return Ok(None) };
-    let (envelope, body) = server.read(from, frame)?;
-    sender.send_replace(envelope.from);
-    if envelope.kind != Kind::Append {
-        return Err(broken(format!("{:?} on the append channel", envelope.kind)));
+    async fn read(&mut self) -> Result<Option<AppendEntriesRequest<TypeConfig>>, TransportError> {
+        let Some(frame) = self.source.recv().await? else { return Ok(None) };
+        let (envelope, body) = self.server.read(self.from, frame)?;
+        self.sender.send_replace(envelope.from);
+        if envelope.kind != Kind::Append {
+            return Err(broken(format!("{:?} on the append channel", envelope.kind)));
+        }
+        append::decode(body).map(Some)
     }
-    append::decode(body).map(Some)
 }

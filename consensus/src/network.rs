@@ -31,7 +31,7 @@ use crate::types::{Member, TypeConfig, Vote};
 mod append;
 pub(crate) mod envelope;
 mod matched;
-mod messages;
+pub(crate) mod messages;
 mod pace;
 pub(crate) mod serve;
 mod snapshot;

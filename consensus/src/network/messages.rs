@@ -11,7 +11,7 @@ use crate::types::{LogId, TypeConfig, Vote};
 
 /// A request for a vote or a pre-vote.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct VoteQuestion {
+pub(crate) struct VoteQuestion {
     vote: Vote,
     last_log_id: Option<LogId>,
     /// Whether the leader has asked the candidate to take over.
@@ -19,7 +19,7 @@ pub(super) struct VoteQuestion {
 }
 
 impl VoteQuestion {
-    pub(super) fn of(request: &VoteRequest<TypeConfig>) -> Self {
+    pub(crate) fn of(request: &VoteRequest<TypeConfig>) -> Self {
         let VoteRequest { vote, last_log_id, leadership_transfer_from } = *request;
         Self { vote, last_log_id, is_hand_over: leadership_transfer_from.is_some() }
     }

@@ -7,6 +7,7 @@ use openraft::raft::{VoteRequest, VoteResponse};
 use super::GROUP;
 use crate::codec;
 use crate::network::envelope::{self, Envelope, Kind};
+use crate::network::messages::VoteQuestion;
 use crate::transport::{Channel, Peer, Transport, TransportError, broken};
 use crate::types::{TypeConfig, Vote};
 
@@ -36,7 +37,7 @@ async fn exchange(transport: &dyn Transport, generation: u16, member: &Peer) -> 
     let stream = transport.open(member, GROUP.0, Channel::VOTE).await?;
     let head = Envelope { kind: Kind::PreVote, generation, from: 0, to: member.raft_id, wall_ms: 0 };
     // A vote that nobody gives, of the smallest term: what would be answered is all that is wanted.
-    let question: VoteRequest<TypeConfig> = VoteRequest::new(Vote::new(0, 0), None);
+    let question = VoteQuestion::of(&VoteRequest::new(Vote::new(0, 0), None));
     let frame = stream.ask(head.seal(&codec::encode(&question).map_err(broken)?)).await?;
     let frame = frame.ok_or_else(|| broken("it ended without an answer"))?;
     let (answer, body) = envelope::open(frame).map_err(broken)?;

@@ -103,6 +103,7 @@ async fn replication_that_has_ended_does_not_wait_for_a_silent_follower_for_ever
     acknowledge(&mut stream, None).await;
 
     assert_eq!(answers.next().await.unwrap().unwrap(), Ok(None));
-    assert!(matches!(answers.next().await, Some(Err(RPCError::Unreachable(_)))));
+    let end = tokio::time::timeout(Duration::from_secs(60), answers.next()).await.unwrap();
+    assert!(matches!(end, Some(Err(RPCError::Unreachable(_)))));
     assert!(answers.next().await.is_none());
 }

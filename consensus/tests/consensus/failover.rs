@@ -1,6 +1,6 @@
 //! Leaders go, minorities are cut off, nodes restart.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorla_consensus::{Lane, ProposeError, ReadError, ReadLevel, Tuning};
 use quorla_ledger::reply::Reply;
@@ -125,7 +125,8 @@ async fn the_next_voter_is_asked_if_the_first_does_not_take_over() {
     let leader = cluster.leader().await;
     let others: Vec<_> = cluster.all().filter(|node| node.key != leader.key).collect();
     let mut status = leader.consensus.status();
-    status.wait_for(|status| status.progress.iter().all(|member| member.stalled_since_ms.is_none())).await.unwrap();
+    let all_answer = status.wait_for(|status| status.progress.iter().all(|member| member.stalled_since_ms.is_none()));
+    tokio::time::timeout(PATIENCE, all_answer).await.unwrap().unwrap();
     cluster.network.partition(&[others[0].key], &[leader.key, others[1].key]);
     let successor = leader.consensus.hand_over(|peer| Some(peer.node_key != others[0].key)).await.unwrap();
     assert_eq!(successor.raft_id, others[1].raft_id());
@@ -263,11 +264,21 @@ async fn answers_that_were_sent_before_a_quorum_round_do_not_confirm_it() {
     cluster.assert_agreement().await;
     let followers: Vec<_> = cluster.all().filter(|node| node.key != leader.key).collect();
     followers.iter().for_each(|node| network.cut_one_way(node.key, leader.key));
-    let index = leader.status().applied_index + 1;
+    let held_more = async |frames| {
+        let (wanted, deadline) = (network.harm().held + frames, Instant::now() + PATIENCE);
+        while network.harm().held < wanted {
+            assert!(Instant::now() < deadline, "{:?}", network.harm());
+            tokio::task::yield_now().await;
+        }
+    };
+    let index = *leader.consensus.applied().borrow() + 1;
     let proposer = leader.consensus.clone();
     let proposed = tokio::spawn(async move { proposer.propose(Lane::Client, commands::register(1)).await });
-    for node in &followers {
-        node.consensus.status().wait_for(|status| status.last_log_index >= Some(index)).await.unwrap();
+    // Both followers get the entry, and their answers are held.
+    held_more(2).await;
+    for mut status in followers.iter().map(|node| node.consensus.status()) {
+        let has_entry = status.wait_for(|status| status.last_log_index >= Some(index));
+        tokio::time::timeout(PATIENCE, has_entry).await.unwrap().unwrap();
     }
     let let_only_answers_pass = |from: &[&Node]| {
         network.mend_links();
@@ -276,13 +287,10 @@ async fn answers_that_were_sent_before_a_quorum_round_do_not_confirm_it() {
         others.for_each(|node| network.cut_one_way(node.key, leader.key));
     };
     let_only_answers_pass(&[]);
-    let held = network.harm().held;
 
     let (round, ()) = tokio::join!(leader.consensus.quorum_round(), async {
         // The round has begun when its heartbeats are held.
-        while network.harm().held == held {
-            tokio::task::yield_now().await;
-        }
+        held_more(1).await;
         // The first answer commits the entry, and the leader tells that to both followers in a request without entries.
         let_only_answers_pass(&followers[..1]);
         proposed.await.unwrap().unwrap();

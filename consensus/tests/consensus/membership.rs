@@ -219,7 +219,7 @@ async fn a_new_leader_counts_on_nobody_who_has_not_answered_it() {
     cluster.stop_all().await;
 }
 
-/// A demotion is left half done. Whoever it takes the vote from goes on receiving the log, also if a learner is added first.
+/// A demotion is left half done. The former voters still receive the log afterwards, also if a learner is added first.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_admitted_in_the_middle_of_a_change_throws_nobody_out() {
     let mut cluster = Cluster::of(5, fast()).await;

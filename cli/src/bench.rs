@@ -106,11 +106,13 @@ pub(crate) enum BenchCommand {
     /// Measure how submits, lists, memory and a restart change with the number of jobs
     #[command(after_help = "Example:\n  quorla bench growth --jobs 1000000 -o json\n\n\
         Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with all of them; then again \
-        after as many calls of a function have ended, too. The report begins with the rate of these calls. Then a follower \
-        is killed and restarted. At the end, a new cluster with 1,000 waiting jobs is measured, because the machine's speed \
-        may have changed since the start. The rates with all waiting jobs should be at least 0.8 of the first ones, and \
-        those with the ended jobs 0.8 of the new cluster's.\n\n\
-        The goals in the report are for a million jobs, which take two to ten minutes. With few jobs, the database's \
+        after as many calls of a function have ended, too. The report begins with the rate of these calls. At the end, a \
+        follower is killed and restarted.\n\n\
+        The speed of a machine changes, so each measurement alternates ten times between this cluster and a new one with \
+        1,000 waiting jobs. At full size, the rates should be at least 0.8 of the new cluster's. In the first measurement \
+        both have 1,000 jobs, so its ratios should be near 1. While one cluster is measured, the other one is frozen with \
+        SIGSTOP; both have an election timeout of 10 s for that reason. With --data-dir, the new clusters stay there, too.\n\n\
+        The goals in the report are for a million jobs, which take three to twelve minutes. With few jobs, the database's \
         buffers make the memory for each job look much larger.")]
     Growth(growth::Growth),
     /// Measure the time to the first job of a new cluster, and what idle nodes use
@@ -271,6 +273,7 @@ impl BenchCommand {
                 _ => None,
             },
             log_filter: "warn".to_owned(),
+            overrides: if matches!(self, Self::Growth(_)) { growth::overrides() } else { Vec::new() },
             ..Settings::default()
         }
     }

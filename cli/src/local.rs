@@ -5,6 +5,7 @@
 
 mod cluster;
 mod control;
+mod frozen;
 mod identities;
 mod layout;
 mod leader;

@@ -1,10 +1,15 @@
 //! `quorla bench growth` with few jobs. Its rates depend on the machine, so only their relations are checked.
 
-use quorla_tests::command::Shell;
+use std::collections::BTreeSet;
+
+use quorla_tests::children;
+use quorla_tests::command::{Shell, send_signal};
+use quorla_tests::eventually::eventually_holds;
+use rustix::process::Signal;
 use serde_json::Value;
 
 #[tokio::test]
-async fn the_largest_ledger_is_compared_with_a_new_cluster_that_is_removed_too() {
+async fn each_ledger_is_compared_with_a_new_cluster_that_is_removed_too() {
     let (shell, temporary) = (Shell::of_nobody(), tempfile::tempdir().unwrap());
     let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000", "-o", "json"]);
 
@@ -13,11 +18,33 @@ async fn the_largest_ledger_is_compared_with_a_new_cluster_that_is_removed_too()
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let figure = |key: String| report[&key].as_f64().unwrap_or_else(|| panic!("no {key} in {report}"));
-    for (row, reference) in [("waiting", "first"), ("ended", "new")] {
+    for row in ["first", "tenth", "waiting", "ended"] {
         for what in ["submits", "lists"] {
-            let expected = figure(format!("{row}_{what}_per_s")) / figure(format!("{reference}_{what}_per_s"));
+            let expected = figure(format!("{row}_{what}_per_s")) / figure(format!("{row}_{what}_new_per_s"));
             assert!((figure(format!("{row}_{what}_ratio")) - expected).abs() < 0.002, "{row}, {what}: {report}");
         }
     }
+    assert_eq!(std::fs::read_dir(temporary.path()).unwrap().count(), 0, "all clusters are removed");
+}
+
+#[tokio::test]
+async fn the_new_cluster_is_frozen_too_while_the_other_one_is_measured() {
+    let (shell, temporary) = (Shell::of_nobody(), tempfile::tempdir().unwrap());
+    let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000"]);
+    let mut command = command.env("TMPDIR", temporary.path()).spawn().unwrap();
+    let variable = [format!("TMPDIR={}", temporary.path().display())];
+    let is_frozen = |process: &u32| {
+        std::fs::read_to_string(format!("/proc/{process}/status")).is_ok_and(|status| status.contains("T (stopped)"))
+    };
+    let mut frozen = BTreeSet::new();
+
+    eventually_holds("the nodes of two clusters were frozen", async || {
+        frozen.extend(children::having(&variable).into_iter().filter(is_frozen));
+        frozen.len() >= 2
+    })
+    .await;
+
+    send_signal(command.id().unwrap(), Signal::INT);
+    assert_eq!(command.wait().await.unwrap().code(), Some(130));
     assert_eq!(std::fs::read_dir(temporary.path()).unwrap().count(), 0, "both clusters are removed");
 }

@@ -2,10 +2,11 @@
 
 use quorla_tests::command::{Shell, send_signal};
 use rustix::process::Signal;
-use tokio::io::{AsyncBufReadExt as _, BufReader};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 
-/// Sends the signal as soon as the command has printed its first lines, which must contain these words.
-async fn check(arguments: &[&str], first_lines: &[&str], signal: Signal) {
+/// Sends the signal as soon as the command has printed its first lines, which must contain these words. Returns what it
+/// printed afterwards.
+async fn check(arguments: &[&str], first_lines: &[&str], signal: Signal) -> String {
     let (shell, temporary) = (Shell::of_nobody(), tempfile::tempdir().unwrap());
     let mut command = shell.run(arguments).env("TMPDIR", temporary.path()).spawn().unwrap();
     let mut lines = BufReader::new(command.stderr.take().unwrap()).lines();
@@ -16,9 +17,12 @@ async fn check(arguments: &[&str], first_lines: &[&str], signal: Signal) {
 
     send_signal(command.id().unwrap(), signal);
 
+    let mut rest = String::new();
+    lines.into_inner().read_to_string(&mut rest).await.unwrap();
     assert_eq!(command.wait().await.unwrap().code(), Some(130), "{arguments:?}");
     let left: Vec<_> = std::fs::read_dir(temporary.path()).unwrap().collect();
     assert!(left.is_empty(), "{arguments:?}: {left:?}");
+    rest
 }
 
 #[tokio::test]
@@ -42,4 +46,11 @@ async fn control_c_during_a_drill_leaves_no_file_behind() {
 #[tokio::test]
 async fn sigterm_during_a_drill_leaves_no_file_behind() {
     check(&["drill", "soak", "--nodes", "1"], &["starting", "filling the caches"], Signal::TERM).await;
+}
+
+#[tokio::test]
+async fn control_c_resumes_a_frozen_cluster_so_that_it_can_stop() {
+    let growth = ["bench", "growth", "--nodes", "1", "--jobs", "10000"];
+    let said = check(&growth, &["fdatasync", "starting", "comparing with a new cluster"], Signal::INT).await;
+    assert!(said.lines().all(|line| line.contains("waiting")), "only progress, and no error: {said}");
 }

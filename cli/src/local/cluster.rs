@@ -9,6 +9,7 @@ use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, Options, Profile};
 use tempfile::TempDir;
 
+use super::frozen::Frozen;
 use super::identities::{Identities, client_files, credentials};
 use super::layout::{ANY_PORT, NodeLayout};
 use super::process::NodeProcess;
@@ -84,16 +85,17 @@ impl Cluster {
         not_started
     }
 
-    /// Kills all nodes, and starts an empty cluster with the same settings in a new subdirectory. The old files are not removed
-    /// yet, because that would slow the disk down. [`Cluster::directory`] and [`Cluster::options_for`] still refer to them.
-    pub(crate) async fn replace_with_new(&mut self) -> Result<(), Fault> {
-        self.kill_all().await?;
+    /// Starts an empty cluster with the same settings in a new subdirectory. Its files are removed only with this cluster's,
+    /// because removing them would slow the disk down.
+    pub(crate) async fn start_another(&self) -> Result<Self, Fault> {
         let directory = tempfile::Builder::new().prefix("new-").tempdir_in(self.directory());
         let directory = directory.map_err(|error| Fault::other("create a directory for a new cluster", error))?;
-        let new = Self::prepare(Settings { directory: Some(directory.keep()), ..self.settings.clone() })?;
-        self.nodes = new.nodes;
-        self.identities = new.identities;
-        self.form().await
+        Self::start(Settings { directory: Some(directory.keep()), ..self.settings.clone() }).await
+    }
+
+    /// Freezes all nodes until the result is dropped.
+    pub(crate) fn freeze(&self) -> Result<Frozen<'_>, Fault> {
+        Frozen::new(&self.nodes)
     }
 
     async fn kill_all(&mut self) -> Result<(), Fault> {

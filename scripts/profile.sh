@@ -29,6 +29,7 @@ RUSTC_WRAPPER=$PWD/scripts/stable-symbols.sh RUSTFLAGS="-Cprofile-generate=$coun
 # Build scripts and macros were counted, too.
 rm -rf "$counts"
 
+# A process writes its counts when it exits. The work of a node that is killed is missing from the profile.
 export LLVM_PROFILE_FILE=$counts/%4m.profraw
 "$quorla" demo
 for in_flight in 1 64 256; do "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 10; done

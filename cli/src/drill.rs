@@ -130,7 +130,15 @@ pub(crate) async fn run(command: &DrillCommand, session: &Session, output: &Outp
     let (name, profile) = session.awaited_profile().await?;
     let mut target = Target::dev(&name, &profile, harm)?;
     has_quorum(session, harm).await?;
-    hurt_leader(&mut target, harm, arguments, output).await
+    let mut stop = Stop::or_hangup()?;
+    let result = tokio::select! {
+        result = hurt_leader(&mut target, harm, arguments, output) => result,
+        () = stop.asked() => Ok(Exit::INTERRUPTED),
+    };
+    if let Err(fault) = target.restore(output).await {
+        output.fault(&fault);
+    }
+    result
 }
 
 /// Starts a cluster for one drill, runs the drill, and prints its result.

@@ -16,7 +16,6 @@ mod settings;
 pub(crate) mod usage;
 
 pub use cluster::{Cluster, NodeEnd};
-pub(crate) use control::runs;
 pub use control::{Control, ControlledNode};
 pub use identities::credentials;
 pub use parent::die_with_parent;

@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::process::Stdio;
 
+use quorla_tests::children;
 use quorla_tests::command::send_signal;
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::left_out::{Needs, leave_out};
@@ -53,6 +54,52 @@ async fn dev_tells_how_to_reach_it_which_node_ended_how_and_what_it_started_agai
     assert_eq!(dev.wait().await.unwrap().code(), Some(0));
     let left = std::fs::read_dir(state.path()).unwrap().map(|entry| entry.unwrap().file_name());
     assert_eq!(left.collect::<Vec<_>>(), ["quorla"], "whoever is impatient leaves no cluster behind");
+}
+
+#[tokio::test]
+async fn an_interrupted_drill_leaves_no_node_down() {
+    let state = tempfile::tempdir().unwrap();
+    let mut dev = quorla(&["dev", "--nodes", "3"], state.path()).spawn().unwrap();
+    let mut told = BufReader::new(dev.stderr.take().unwrap()).lines();
+    let mut greeting = BufReader::new(dev.stdout.take().unwrap()).lines();
+    until(&mut greeting, "curl ").await;
+    let mut nodes = Vec::new();
+    for _ in 0..3 {
+        nodes.push(node_process(&until(&mut told, ", quic ").await));
+    }
+
+    interrupt_drill("pause", "froze the leader", state.path()).await;
+    assert_eq!(nodes.iter().find(|node| children::is_frozen(**node)), None, "no node stays frozen");
+
+    interrupt_drill("kill-leader", "killed the leader", state.path()).await;
+    until(&mut told, " again, quic ").await;
+
+    send_signal(dev.id().unwrap(), Signal::INT);
+    assert_eq!(dev.wait().await.unwrap().code(), Some(0));
+}
+
+#[tokio::test]
+async fn dev_stops_a_frozen_node_without_killing_it() {
+    let state = tempfile::tempdir().unwrap();
+    let mut dev = quorla(&["dev", "--nodes", "1"], state.path()).spawn().unwrap();
+    let mut told = BufReader::new(dev.stderr.take().unwrap()).lines();
+    let node = node_process(&until(&mut told, ", quic ").await);
+    send_signal(node, Signal::STOP);
+    eventually_holds("the node is frozen", async || children::is_frozen(node)).await;
+
+    send_signal(dev.id().unwrap(), Signal::INT);
+
+    assert_eq!(dev.wait().await.unwrap().code(), Some(0), "no node had to be killed");
+}
+
+/// Runs a drill, and presses Ctrl-C as soon as it has printed these words.
+async fn interrupt_drill(name: &str, words: &str, state: &Path) {
+    let mut drill = quorla(&["drill", name, "--files", "1000"], state).spawn().unwrap();
+    let mut told = BufReader::new(drill.stderr.take().unwrap()).lines();
+    until(&mut told, words).await;
+    send_signal(drill.id().unwrap(), Signal::INT);
+    until(&mut told, "the drill did not finish").await;
+    assert_eq!(drill.wait().await.unwrap().code(), Some(130), "{name}");
 }
 
 /// The program, of a user who has all that it writes in one place.

@@ -33,13 +33,10 @@ async fn the_new_cluster_is_frozen_too_while_the_other_one_is_measured() {
     let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000"]);
     let mut command = command.env("TMPDIR", temporary.path()).spawn().unwrap();
     let variable = [format!("TMPDIR={}", temporary.path().display())];
-    let is_frozen = |process: &u32| {
-        std::fs::read_to_string(format!("/proc/{process}/status")).is_ok_and(|status| status.contains("T (stopped)"))
-    };
     let mut frozen = BTreeSet::new();
 
     eventually_holds("the nodes of two clusters were frozen", async || {
-        frozen.extend(children::having(&variable).into_iter().filter(is_frozen));
+        frozen.extend(children::having(&variable).into_iter().filter(|process| children::is_frozen(*process)));
         frozen.len() >= 2
     })
     .await;

@@ -42,3 +42,9 @@ pub fn warden_of(node: u32) -> u32 {
     let children: String = children.collect();
     children.split_whitespace().find_map(|child| child.parse().ok()).expect("a node has a warden")
 }
+
+/// Whether a process is frozen (SIGSTOP).
+#[must_use]
+pub fn is_frozen(process: u32) -> bool {
+    fs::read_to_string(format!("/proc/{process}/status")).is_ok_and(|status| status.contains("T (stopped)"))
+}

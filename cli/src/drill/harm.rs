@@ -60,7 +60,7 @@ impl Harm {
         let is_given_up = |node: &NodeDetail| node.epoch > hit.epoch || node.state == NodeState::Gone;
         until(client, &hit.node, "lose its lease", is_given_up).await?;
         if self == Self::Pause {
-            target.thaw(&hit.node)?;
+            target.thaw(&hit.node).await?;
         }
         let is_back = |node: &NodeDetail| node.epoch > hit.epoch && node.state == NodeState::Up;
         until(client, &hit.node, "take part again", is_back).await

@@ -1,5 +1,6 @@
 //! The cluster that a drill runs on: its own, or the running dev cluster.
 
+use std::path::Path;
 use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
@@ -8,7 +9,8 @@ use rustix::process::Signal;
 
 use super::harm::Harm;
 use crate::fault::Fault;
-use crate::local::{CUT_OFF, Cluster, Control, runs};
+use crate::local::{CUT_OFF, Cluster, Control};
+use crate::output::Output;
 
 const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -23,8 +25,13 @@ pub(crate) enum Target<'a> {
 pub(crate) struct DevTarget {
     control: Control,
     options: Options,
-    /// The process that was killed last. Its ready file stays until the next process starts.
-    killed: Option<u32>,
+    down: Option<Down>,
+}
+
+/// A node that the drill has yet to restart or resume.
+enum Down {
+    Killed { name: String, pid: u32 },
+    Frozen { name: String },
 }
 
 impl Target<'_> {
@@ -37,7 +44,7 @@ impl Target<'_> {
             return Err(Fault::usage(message).hint(format!("Use --profile {DEV_PROFILE}, or: quorla demo")));
         };
         let control = Control::read(path)?;
-        Ok(Self::Dev(Box::new(DevTarget { control, options: Options::from(profile), killed: None })))
+        Ok(Self::Dev(Box::new(DevTarget { control, options: Options::from(profile), down: None })))
     }
 
     pub(super) fn names(&self) -> Vec<String> {
@@ -77,22 +84,26 @@ impl Target<'_> {
                 }
             }
             (Self::Dev(dev), Harm::Kill) => {
-                dev.killed = Some(dev.control.send(name, Signal::KILL)?);
+                dev.down = Some(Down::Killed { name: name.to_owned(), pid: dev.control.send(name, Signal::KILL)? });
                 Ok(())
             }
-            (Self::Dev(dev), Harm::Pause) => dev.control.send(name, Signal::STOP).map(drop),
+            (Self::Dev(dev), Harm::Pause) => {
+                dev.control.send(name, Signal::STOP)?;
+                dev.down = Some(Down::Frozen { name: name.to_owned() });
+                Ok(())
+            }
             (Self::Dev(dev), Harm::Partition) => dev.control.send(name, CUT_OFF).map(drop),
         }
     }
 
     /// Resumes a frozen node.
-    pub(super) fn thaw(&mut self, name: &str) -> Result<(), Fault> {
+    pub(super) async fn thaw(&mut self, name: &str) -> Result<(), Fault> {
         match self {
             Self::Own(cluster) => {
                 let position = position(cluster, name)?;
                 cluster.node(position).thaw()
             }
-            Self::Dev(dev) => dev.control.send(name, Signal::CONT).map(drop),
+            Self::Dev(dev) => dev.bring_back().await,
         }
     }
 
@@ -103,17 +114,37 @@ impl Target<'_> {
                 let position = position(cluster, name)?;
                 cluster.restart(position).await
             }
-            Self::Dev(dev) => dev.restart(name).await,
+            Self::Dev(dev) => {
+                dev.bring_back().await?;
+                until(name, || dev.control.ready(name).is_some()).await
+            }
         }
+    }
+
+    /// Restarts or resumes the node that an unfinished drill has left killed or frozen.
+    pub(super) async fn restore(&mut self, output: &Output) -> Result<(), Fault> {
+        let Self::Dev(dev) = self else { return Ok(()) };
+        match &dev.down {
+            Some(Down::Killed { name, .. }) => output.say(format!("the drill did not finish: restarting {name}")),
+            Some(Down::Frozen { name }) => output.say(format!("the drill did not finish: resuming {name}")),
+            None => {}
+        }
+        dev.bring_back().await
     }
 }
 
 impl DevTarget {
-    async fn restart(&self, name: &str) -> Result<(), Fault> {
-        // The dev process starts only processes that have ended, so wait until this one has.
-        until(name, || !self.killed.is_some_and(runs)).await?;
-        self.control.restart_ended()?;
-        until(name, || self.control.ready(name).is_some_and(|ready| Some(ready.pid) != self.killed)).await
+    /// Resumes the frozen node, or asks the dev process to restart the killed one. Does not wait until the node is ready.
+    async fn bring_back(&mut self) -> Result<(), Fault> {
+        if let Some(Down::Killed { name, pid }) = &self.down {
+            // The dev process restarts only nodes whose exit status it has collected.
+            until(name, || matches!(Path::new("/proc").join(pid.to_string()).try_exists(), Ok(false))).await?;
+        }
+        match self.down.take() {
+            Some(Down::Killed { .. }) => self.control.restart_ended(),
+            Some(Down::Frozen { name }) => self.control.send(&name, Signal::CONT).map(drop),
+            None => Ok(()),
+        }
     }
 }
 

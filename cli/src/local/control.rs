@@ -76,7 +76,7 @@ impl Control {
 }
 
 /// Whether a process runs. Zombies do not count.
-pub(crate) fn runs(pid: u32) -> bool {
+fn runs(pid: u32) -> bool {
     let stat = std::fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("stat")).unwrap_or_default();
     // The state follows the name of the program, which is in parentheses and may itself contain some.
     stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with(['Z', 'X']))

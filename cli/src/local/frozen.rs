@@ -3,7 +3,7 @@
 use super::process::NodeProcess;
 use crate::fault::Fault;
 
-/// Frozen nodes. Dropping this resumes them, so that they can be stopped after an error or Ctrl-C, too.
+/// Frozen nodes. Dropping this resumes them.
 #[must_use]
 pub(crate) struct Frozen<'n>(&'n [NodeProcess]);
 

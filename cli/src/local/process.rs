@@ -189,7 +189,7 @@ impl NodeProcess {
         self.signal(CUT_OFF)
     }
 
-    /// Asks the process to stop, and waits. Kills it after twenty seconds.
+    /// Asks the process to stop, resumes it if it is frozen, and waits. Kills it after twenty seconds.
     ///
     /// # Errors
     /// If the signal can't be sent, or if the process had to be killed.
@@ -210,6 +210,8 @@ impl NodeProcess {
             return Ok(());
         }
         self.signal(signal)?;
+        // A frozen process would not handle the signal.
+        self.thaw()?;
         let child = self.child.as_mut().expect("a process with an id is a child");
         match tokio::time::timeout(STOP_TIMEOUT, child.wait()).await {
             Ok(_) => {

@@ -17,7 +17,8 @@ die() { printf 'package: %s\n' "$*" >&2; exit 1; }
 
 case $machine in
     x86_64) conda=64 debian=amd64 ;;
-    aarch64) conda=aarch64 debian=arm64 ;;
+    # jemalloc refuses to run on a kernel with larger pages than it was built for, and some ARM kernels use 64 KiB.
+    aarch64) conda=aarch64 debian=arm64; export JEMALLOC_SYS_WITH_LG_PAGE=16 ;;
     *) die "packages are built for x86_64 and aarch64, and this machine is $machine" ;;
 esac
 

@@ -27,6 +27,7 @@ mod functions;
 mod graphs;
 mod growth;
 mod guard;
+mod huge_pages;
 mod install;
 mod jobs;
 mod kill;

@@ -210,6 +210,7 @@ impl Pump {
             tokio::time::sleep(PAUSE).await;
             self.expire();
         }
+        self.proposer.queue.gather(BATCH_COMMANDS_MAX).await;
         match self.router.route() {
             Route::Local(leader) => self.append(leader).await,
             Route::Remote(peer, leader) => self.forward(peer, leader).await,

@@ -16,6 +16,8 @@ const CLIENT: Bounds = Bounds { commands_max: 32_768, bytes_max: 32 << 20 };
 const OWNER: Bounds = Bounds { commands_max: 8_192, bytes_max: 16 << 20 };
 /// What a full queue needs to drain, roughly.
 const RETRY_AFTER_MS: u64 = 250;
+/// How often other tasks may run before an entry is sealed.
+const YIELDS_MAX: usize = 8;
 
 struct Bounds {
     commands_max: usize,
@@ -175,6 +177,25 @@ impl Queue {
         }
     }
 
+    /// Lets other tasks run while they add commands, until `commands_max` wait. Otherwise, the first commands of a burst
+    /// would get small entries of their own, and each entry costs messages and a sync.
+    pub(crate) async fn gather(&self, commands_max: usize) {
+        let mut before = 0;
+        for _ in 0..YIELDS_MAX {
+            let commands = self.commands();
+            if commands == before || commands >= commands_max {
+                return;
+            }
+            before = commands;
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn commands(&self) -> usize {
+        let lanes = self.lanes();
+        lanes.owner.commands + lanes.client.commands
+    }
+
     /// The next items for one entry, owners first; at least one when any waits.
     pub(crate) fn take(&self, commands_max: usize, bytes_max: usize) -> Vec<Item> {
         let mut lanes = self.lanes();
@@ -271,6 +292,10 @@ fn fail_one(item: Item, error: &ProposeError) {
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
+
+    use futures::FutureExt as _;
+
     use super::*;
 
     fn item(lane: Lane, bytes: usize) -> (Item, oneshot::Receiver<Result<Reply, ProposeError>>) {
@@ -329,6 +354,31 @@ mod tests {
         queue.put_back(taken);
         let sizes: Vec<usize> = queue.take(9, 100).iter().map(|item| item.bytes).collect();
         assert_eq!(sizes, [1, 2, 3]);
+    }
+
+    /// How often `gather` yields if one command waits, and another one comes during each of the first `more` yields.
+    fn yields(more: usize, commands_max: usize) -> usize {
+        let queue = Queue::default();
+        queue.push(item(Lane::Owner, 1).0).unwrap();
+        let mut gathering = pin!(queue.gather(commands_max));
+        let mut yields = 0;
+        while gathering.as_mut().now_or_never().is_none() {
+            yields += 1;
+            if yields <= more {
+                queue.push(item(Lane::Client, 1).0).unwrap();
+            }
+        }
+        yields
+    }
+
+    #[test]
+    fn gathering_ends_when_no_command_came() {
+        assert_eq!([yields(0, 256), yields(3, 256)], [1, 4]);
+    }
+
+    #[test]
+    fn gathering_ends_with_a_full_entry_or_after_a_few_yields() {
+        assert_eq!([yields(99, 1), yields(99, 3), yields(99, 256)], [0, 2, YIELDS_MAX]);
     }
 
     #[tokio::test]

@@ -183,24 +183,13 @@ fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
         Command::Dev(dev) => on_runtime(dev::run(&dev, &session, output)),
         Command::Drill(command) => on_runtime(drill::run(&command, &session, output)),
         Command::Demo(demo) => on_runtime(demo::run(&demo, output)),
-        Command::Bench(command) => on_threads(bench::run(&command, output)),
+        Command::Bench(command) => on_runtime(bench::run(&command, output)),
     }
 }
 
 /// Runs on one thread: that starts faster, and child processes need a parent thread that does not end before them.
 fn on_runtime(work: impl Future<Output = Result<Exit, Fault>>) -> Result<Exit, Fault> {
-    finish(tokio::runtime::Builder::new_current_thread(), work)
-}
-
-/// Runs on one thread per core, to generate load.
-fn on_threads(work: impl Future<Output = Result<Exit, Fault>>) -> Result<Exit, Fault> {
-    finish(tokio::runtime::Builder::new_multi_thread(), work)
-}
-
-fn finish(
-    mut builder: tokio::runtime::Builder,
-    work: impl Future<Output = Result<Exit, Fault>>,
-) -> Result<Exit, Fault> {
+    let mut builder = tokio::runtime::Builder::new_current_thread();
     let runtime = builder.enable_all().build().map_err(|error| Fault::other("start the runtime", error))?;
     let result = runtime.block_on(work);
     // Standard input may still be open, and must not keep the process from ending.

@@ -5,11 +5,11 @@ mod connection;
 mod load;
 
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result};
 use clap::Parser;
+use quorla_benches::rates::{bench, per_s, spread};
 
 use cluster::Cluster;
 
@@ -52,7 +52,8 @@ impl Arguments {
     fn row(&self, (name, load): Workload, in_flight: u32) -> Result<String> {
         let (mut quorla, mut nats) = (Vec::new(), Vec::new());
         for round in 1..=self.rounds {
-            quorla.push(self.quorla_per_s(name, in_flight)?);
+            let output = bench(&self.quorla, name, in_flight, self.seconds).output();
+            quorla.push(per_s(&output.with_context(|| format!("start {}", self.quorla.display()))?)?);
             nats.push(load(&Cluster::start(&self.nats)?, in_flight, Duration::from_secs(self.seconds))?);
             eprintln!("{name}, {in_flight} in flight: round {round} of {}", self.rounds);
         }
@@ -60,20 +61,4 @@ impl Arguments {
         let ([lowest, ratio, highest], [_, quorla, _], [_, nats, _]) = (spread(ratios), spread(quorla), spread(nats));
         Ok(format!("| {name} | {in_flight} | {quorla:.0} | {nats:.0} | {ratio:.2} | {lowest:.2}, {highest:.2} |"))
     }
-
-    fn quorla_per_s(&self, workload: &str, in_flight: u32) -> Result<f64> {
-        let mut command = Command::new(&self.quorla);
-        command.args(["bench", workload, "--nodes", "3", "-o", "json"]);
-        command.args(["--in-flight", &in_flight.to_string(), "--seconds", &self.seconds.to_string()]);
-        let output = command.output().with_context(|| format!("start {}", self.quorla.display()))?;
-        ensure!(output.status.success(), "quorla bench failed: {}", String::from_utf8_lossy(&output.stderr));
-        let figures: serde_json::Value = serde_json::from_slice(&output.stdout)?;
-        figures["per_s"].as_f64().context("quorla bench printed no rate")
-    }
-}
-
-/// The lowest value, the median, and the highest.
-fn spread(mut values: Vec<f64>) -> [f64; 3] {
-    values.sort_by(f64::total_cmp);
-    [values[0], values[values.len() / 2], values[values.len() - 1]]
 }

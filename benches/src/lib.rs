@@ -1,6 +1,8 @@
 //! Input for the micro benches: a ledger in memory, with nodes, and batches of commands to apply to it.
 //!
-//! Knows only the ledger. What a whole cluster does is measured by `quorla bench`, with real processes.
+//! What a whole cluster does is measured by `quorla bench`, with real processes; [`rates`] runs that.
+
+pub mod rates;
 
 use std::collections::BTreeMap;
 

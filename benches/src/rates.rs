@@ -1,0 +1,34 @@
+//! Runs `quorla bench` for the programs that compare rates: `beside-nats` and `compare`.
+
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+
+use anyhow::{Context as _, Result, ensure};
+
+/// The command that measures this workload on three nodes. Its output is captured.
+pub fn bench(quorla: &Path, workload: &str, in_flight: u32, seconds: u64) -> Command {
+    let mut command = Command::new(quorla);
+    command.args(["bench", workload, "--nodes", "3", "-o", "json"]);
+    command.args(["--in-flight", &in_flight.to_string(), "--seconds", &seconds.to_string()]);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+/// The rate per second that such a command has printed.
+///
+/// # Errors
+/// If the command has failed, or printed no rate.
+pub fn per_s(output: &Output) -> Result<f64> {
+    ensure!(output.status.success(), "quorla bench failed: {}", String::from_utf8_lossy(&output.stderr));
+    let figures: Option<serde_json::Value> = serde_json::from_slice(&output.stdout).ok();
+    figures.and_then(|figures| figures["per_s"].as_f64()).context("quorla bench printed no rate")
+}
+
+/// The lowest value, the median, and the highest.
+///
+/// # Panics
+/// If there are no values.
+pub fn spread(mut values: Vec<f64>) -> [f64; 3] {
+    values.sort_by(f64::total_cmp);
+    [values[0], values[values.len() / 2], values[values.len() - 1]]
+}

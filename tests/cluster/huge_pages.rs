@@ -1,4 +1,4 @@
-//! The program does without transparent huge pages, but its jobs may use them.
+//! The program's heap has no transparent huge pages, but its jobs can use them.
 
 use std::fs;
 use std::process::Command;
@@ -7,10 +7,13 @@ use quorla_tests::command::Shell;
 use quorla_tests::trial::{Trial, settings};
 
 #[test]
-fn the_allocator_uses_no_huge_pages() {
+fn the_allocator_accepts_its_settings() {
     let mut program = Command::new(settings(1).binary.unwrap());
     let output = program.arg("--version").env("MALLOC_CONF", "confirm_conf:true").output().unwrap();
-    assert!(String::from_utf8_lossy(&output.stderr).contains("Set conf value: thp:never"), "{output:?}");
+    let report = String::from_utf8_lossy(&output.stderr);
+    for setting in ["narenas:1", "oversize_threshold:0", "thp:never"] {
+        assert!(report.contains(&format!("Set conf value: {setting}")), "{report}");
+    }
 }
 
 #[tokio::test]

@@ -1,4 +1,5 @@
-//! Natural batching: commands queue while entries are in flight, and each entry takes what has gathered (no timer).
+//! Natural batching: commands queue while entries are in flight or a burst arrives, and each entry takes what has
+//! gathered (no timer).
 //!
 //! On the leader entries go to raft, elsewhere the same batches go to the leader. A command that was surely not
 //! appended is tried again until its deadline; one that may have been is reported as unknown (R9). A node that is cut

@@ -16,7 +16,7 @@ const CLIENT: Bounds = Bounds { commands_max: 32_768, bytes_max: 32 << 20 };
 const OWNER: Bounds = Bounds { commands_max: 8_192, bytes_max: 16 << 20 };
 /// What a full queue needs to drain, roughly.
 const RETRY_AFTER_MS: u64 = 250;
-/// How often other tasks may run before an entry is sealed.
+/// [`Queue::gather`] yields to other tasks at most this many times.
 const YIELDS_MAX: usize = 8;
 
 struct Bounds {
@@ -177,23 +177,18 @@ impl Queue {
         }
     }
 
-    /// Lets other tasks run while they add commands, until `commands_max` wait. Otherwise, the first commands of a burst
-    /// would get small entries of their own, and each entry costs messages and a sync.
+    /// Yields to other tasks while the queue keeps growing, until it holds `commands_max` commands. Otherwise, the first
+    /// commands of a burst would get small entries of their own, and each entry costs messages and a sync.
     pub(crate) async fn gather(&self, commands_max: usize) {
         let mut before = 0;
         for _ in 0..YIELDS_MAX {
-            let commands = self.commands();
+            let commands = self.depth();
             if commands == before || commands >= commands_max {
                 return;
             }
             before = commands;
             tokio::task::yield_now().await;
         }
-    }
-
-    fn commands(&self) -> usize {
-        let lanes = self.lanes();
-        lanes.owner.commands + lanes.client.commands
     }
 
     /// The next items for one entry, owners first; at least one when any waits.
@@ -239,7 +234,7 @@ impl Queue {
         lanes.owner.items.is_empty() && lanes.client.items.is_empty()
     }
 
-    /// Commands that wait, for status.
+    /// The number of commands that wait.
     pub(crate) fn depth(&self) -> usize {
         let lanes = self.lanes();
         lanes.owner.commands + lanes.client.commands

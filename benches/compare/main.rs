@@ -10,14 +10,14 @@ use quorla_benches::rates::{bench, per_s, spread};
 
 /// Compare the speed of two builds of Quorla
 ///
-/// Each build runs `quorla bench` with its own cluster. They take turns of about 50 ms, and the other one is frozen
+/// Each build runs `quorla bench` with its own cluster. They take turns of 57 ms, and the other one is frozen
 /// meanwhile. So a change of the machine's speed affects both alike.
 #[derive(Parser)]
 #[command(name = "compare")]
 struct Arguments {
-    /// The program quorla before a change
+    /// Path of the `quorla` binary before the change
     before: PathBuf,
-    /// The program quorla after it
+    /// Path of the `quorla` binary after the change
     after: PathBuf,
     /// Rounds for each row; each starts two new clusters
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=99))]
@@ -30,25 +30,26 @@ struct Arguments {
     in_flight: Vec<u32>,
 }
 
-fn main() -> Result<()> {
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<()> {
     let arguments = Arguments::parse();
     println!("| workload | in flight | after / before | lowest and highest round |");
     println!("|---|---|---|---|");
     for workload in ["submit", "noop"] {
         for in_flight in &arguments.in_flight {
-            println!("{}", arguments.row(workload, *in_flight)?);
+            println!("{}", arguments.row(workload, *in_flight).await?);
         }
     }
     Ok(())
 }
 
 impl Arguments {
-    fn row(&self, workload: &str, in_flight: u32) -> Result<String> {
+    async fn row(&self, workload: &str, in_flight: u32) -> Result<String> {
         let mut ratios = Vec::new();
         for round in 1..=self.rounds {
             eprintln!("{workload}, {in_flight} in flight: round {round} of {}", self.rounds);
             let commands = [&self.before, &self.after].map(|quorla| bench(quorla, workload, in_flight, self.seconds));
-            let [before, after] = turns::run(commands)?;
+            let [before, after] = turns::run(commands).await?;
             ratios.push(per_s(&after)? / per_s(&before)?);
         }
         let [lowest, ratio, highest] = spread(ratios);

@@ -5,29 +5,47 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Output};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, anyhow};
 use rustix::process::{Pid, Signal, kill_process};
+use tokio::signal::unix::{self, SignalKind};
 
-/// Much shorter than an election timeout. Two turns are no multiple of 100 ms, the period of the usual CPU limits.
+/// Much shorter than an election timeout. Two turns must not be a multiple of 100 ms, the usual period of CPU quotas, or
+/// the same command would always be throttled.
 const TURN: Duration = Duration::from_millis(57);
 
-/// Runs both commands to their end. They must print less than a pipe holds, because nothing is read before.
-pub(crate) fn run([first, second]: [Command; 2]) -> Result<[Output; 2]> {
-    let mut players = [start(first)?, start(second)?];
-    while players[0].try_wait()?.is_none() || players[1].try_wait()?.is_none() {
-        // A command that has ended keeps its turns, or the other one would be faster in its last seconds.
-        for [running, waiting] in [[0, 1], [1, 0]] {
-            signal(&mut players[waiting], Signal::STOP)?;
-            signal(&mut players[running], Signal::CONT)?;
-            std::thread::sleep(TURN);
-        }
+/// Runs both commands to their end. Their output must fit in a pipe, because it is read only after both have exited.
+pub(crate) async fn run([first, second]: [Command; 2]) -> Result<[Output; 2]> {
+    let mut interrupt = unix::signal(SignalKind::interrupt())?;
+    let mut terminate = unix::signal(SignalKind::terminate())?;
+    let mut processes = [start(first)?, start(second)?];
+    let ended = tokio::select! {
+        ended = alternate(&mut processes) => ended,
+        _ = interrupt.recv() => Err(anyhow!("interrupted")),
+        _ = terminate.recv() => Err(anyhow!("terminated")),
+    };
+    // After an interruption or an error, this ends what still runs or is frozen.
+    for process in &mut processes {
+        signal(process, Signal::TERM)?;
+        signal(process, Signal::CONT)?;
     }
-    let [first, second] = players.map(Child::wait_with_output);
+    let [first, second] = processes.map(Child::wait_with_output);
+    ended?;
     Ok([first?, second?])
 }
 
-/// The command gets its own process group. If this program ends early, the kernel then sends SIGHUP and SIGCONT to the
-/// frozen command, which stops its cluster. The other one runs to its end.
+async fn alternate(processes: &mut [Child; 2]) -> Result<()> {
+    while processes[0].try_wait()?.is_none() || processes[1].try_wait()?.is_none() {
+        // The turns go on after one command has exited. Otherwise the other one would run without pauses, and look faster.
+        for [running, waiting] in [[0, 1], [1, 0]] {
+            signal(&mut processes[waiting], Signal::STOP)?;
+            signal(&mut processes[running], Signal::CONT)?;
+            tokio::time::sleep(TURN).await;
+        }
+    }
+    Ok(())
+}
+
+/// The command gets its own process group, so that Ctrl-C and Ctrl-Z reach only this program.
 fn start(mut command: Command) -> Result<Child> {
     command.process_group(0).spawn().with_context(|| format!("start {}", command.get_program().display()))
 }
@@ -57,11 +75,11 @@ mod tests {
 
     use super::*;
 
-    /// A command whose child runs until the other command's child has seen it frozen, and has seen that one frozen, too.
+    /// A command whose child exits once both children have seen each other frozen. It gives up after 10,000 looks.
     fn watcher(directory: &tempfile::TempDir, own: &str, other: &str) -> Command {
         let child = r#"echo $$ > $0.pid; tries=0
             until [ -e $0.seen ] && [ -e $1.seen ]; do
-                [ -s $1.pid ] && grep -qs '^State:.T' /proc/$(cat $1.pid)/status && : > $1.seen
+                grep -qs '^State:.T' /proc/$(cat $1.pid 2>&-)/status && : > $1.seen
                 [ $((tries += 1)) -lt 10000 ] || exit 1
             done"#;
         let mut command = Command::new("sh");
@@ -70,10 +88,10 @@ mod tests {
         command
     }
 
-    #[test]
-    fn the_child_of_each_command_is_frozen_while_the_other_one_runs() {
+    #[tokio::test]
+    async fn the_child_of_each_command_is_frozen_while_the_other_one_runs() {
         let directory = tempfile::tempdir().unwrap();
-        let outputs = run([watcher(&directory, "a", "b"), watcher(&directory, "b", "a")]).unwrap();
+        let outputs = run([watcher(&directory, "a", "b"), watcher(&directory, "b", "a")]).await.unwrap();
         assert_eq!(outputs.map(|output| output.stdout), [b"a\n", b"b\n"]);
     }
 }

@@ -14,6 +14,7 @@ mod birth;
 mod command_line;
 mod copies;
 mod counted;
+mod datagrams;
 mod definitions;
 mod dev;
 mod dispatch;

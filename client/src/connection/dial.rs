@@ -13,7 +13,9 @@ use crate::clock::{Stopwatch, wall_ms};
 use crate::error::{Error, SetupError};
 use crate::identity::Identity;
 use crate::retry::TryOutcome;
-use crate::tls::{CLOSED_FOR_CLUSTER, CLOSED_FOR_REVOCATION, CLOSED_FOR_ROLE, CLOSED_FOR_TOKEN, SERVER_NAME};
+use crate::tls::{
+    CLOSED_FOR_CLUSTER, CLOSED_FOR_REVOCATION, CLOSED_FOR_ROLE, CLOSED_FOR_TOKEN, DATAGRAM_BYTES_MAX, SERVER_NAME,
+};
 
 /// A server that takes longer is left for another one.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -216,5 +218,7 @@ fn endpoint(bind: SocketAddr) -> std::io::Result<quinn::Endpoint> {
     socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES)?;
     socket.set_send_buffer_size(SOCKET_BUFFER_BYTES)?;
     socket.bind(&bind.into())?;
-    quinn::Endpoint::new(quinn::EndpointConfig::default(), None, socket.into(), Arc::new(quinn::TokioRuntime))
+    let mut config = quinn::EndpointConfig::default();
+    config.max_udp_payload_size(DATAGRAM_BYTES_MAX).expect("QUIC allows this size");
+    quinn::Endpoint::new(config, None, socket.into(), Arc::new(quinn::TokioRuntime))
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{ConnectionId, EndpointConfig, IdleTimeout, VarInt};
-use quorla_client::{ALPN as CLIENT_ALPN, ENTRY_ALPN, SERVER_NAME};
+use quorla_client::{ALPN as CLIENT_ALPN, DATAGRAM_BYTES_MAX, ENTRY_ALPN, SERVER_NAME};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
@@ -82,6 +82,7 @@ impl Tls {
     pub(super) fn endpoint_config(&self) -> EndpointConfig {
         let mut config = EndpointConfig::new(Arc::new(ResetKey::of(&self.identity.current().credentials.key)));
         config.cid_generator(|| Box::new(ConnectionIds));
+        config.max_udp_payload_size(DATAGRAM_BYTES_MAX).expect("QUIC allows this size");
         config
     }
 
@@ -124,30 +125,33 @@ fn first_connection_id(traffic: Traffic) -> ConnectionId {
 
 /// An accepted connection starts with a stranger's bounds; they are raised once it is known who it is.
 fn accepted_transport(idle: IdleTimeout, client_streams_max: u32) -> quinn::TransportConfig {
-    let mut transport = quinn::TransportConfig::default();
+    let mut transport = common_transport(idle);
     transport
-        .max_idle_timeout(Some(idle))
-        .initial_rtt(INITIAL_RTT)
         .max_concurrent_bidi_streams(VarInt::from_u32(client_streams_max))
-        .max_concurrent_uni_streams(VarInt::from_u32(0))
-        .stream_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES))
-        .receive_window(VarInt::from_u32(STRANGER_WINDOW_BYTES))
-        .send_window(u64::from(NODE_WINDOW_BYTES))
-        .datagram_receive_buffer_size(None);
+        .receive_window(VarInt::from_u32(STRANGER_WINDOW_BYTES));
     transport
 }
 
 /// Who dials keeps the connection alive; nobody opens streams towards the one who dialled.
 fn dialled_transport(idle: IdleTimeout, idle_timeout: Duration) -> quinn::TransportConfig {
+    let mut transport = common_transport(idle);
+    transport
+        .keep_alive_interval(Some((idle_timeout / 2).min(KEEP_ALIVE_MAX)))
+        .max_concurrent_bidi_streams(VarInt::from_u32(0))
+        .receive_window(VarInt::from_u32(NODE_WINDOW_BYTES));
+    transport
+}
+
+fn common_transport(idle: IdleTimeout) -> quinn::TransportConfig {
+    let mut discovery = quinn::MtuDiscoveryConfig::default();
+    discovery.upper_bound(DATAGRAM_BYTES_MAX);
     let mut transport = quinn::TransportConfig::default();
     transport
         .max_idle_timeout(Some(idle))
-        .keep_alive_interval(Some((idle_timeout / 2).min(KEEP_ALIVE_MAX)))
         .initial_rtt(INITIAL_RTT)
-        .max_concurrent_bidi_streams(VarInt::from_u32(0))
+        .mtu_discovery_config(Some(discovery))
         .max_concurrent_uni_streams(VarInt::from_u32(0))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES))
-        .receive_window(VarInt::from_u32(NODE_WINDOW_BYTES))
         .send_window(u64::from(NODE_WINDOW_BYTES))
         .datagram_receive_buffer_size(None);
     transport

@@ -96,6 +96,22 @@ async fn transport_keeps_the_contract() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn nodes_on_loopback_send_large_datagrams() {
+    let pair = Pair::new();
+    let connection = soon(pair.first.connect(&address(&pair.second), Traffic::Bulk)).await.unwrap();
+    let mut duplex = pair.open(Channel::APPEND).await;
+    duplex.sink.send(Bytes::from("x")).await.unwrap();
+    let (mut stream, _) = pair.next().await;
+    soon(async {
+        while connection.stats().path.current_mtu < 6_000 {
+            duplex.sink.send(Bytes::from(vec![0; 30_000])).await.unwrap();
+            stream.duplex.source.recv().await.unwrap();
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn sender_is_known_by_its_certificate() {
     let pair = Pair::new();
     let mut duplex = pair.open(Channel::APPEND).await;

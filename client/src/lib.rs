@@ -27,6 +27,8 @@ mod array;
 mod client;
 pub mod clock;
 mod connection;
+#[doc(hidden)]
+pub mod datagrams;
 mod error;
 pub mod find;
 mod identity;
@@ -53,7 +55,7 @@ pub use quorla_api::*;
 pub use stall::{OnStall, Stall};
 pub use steps::{StepEnd, Steps};
 pub use tls::{
-    ALPN, CLOSED_FOR_CLUSTER, CLOSED_FOR_REVOCATION, CLOSED_FOR_ROLE, CLOSED_FOR_TOKEN, Credentials,
-    DATAGRAM_BYTES_MAX, ENTRY_ALPN, Entry, Pem, SERVER_NAME,
+    ALPN, CLOSED_FOR_CLUSTER, CLOSED_FOR_REVOCATION, CLOSED_FOR_ROLE, CLOSED_FOR_TOKEN, Credentials, ENTRY_ALPN, Entry,
+    Pem, SERVER_NAME,
 };
 pub use token::{ParseTokenError, Token};

@@ -12,6 +12,7 @@ use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
+use crate::datagrams;
 use crate::error::SetupError;
 use crate::pinned::Pinned;
 use crate::token::Token;
@@ -30,10 +31,6 @@ pub const CLOSED_FOR_CLUSTER: u32 = 3;
 pub const CLOSED_FOR_REVOCATION: u32 = 8;
 /// A server closes a connection with this code when it does not know the token: it expired, was revoked, or never was.
 pub const CLOSED_FOR_TOKEN: u32 = 9;
-
-/// The largest UDP payload. Each connection probes how much of it the network carries; on loopback and with jumbo frames,
-/// that is all of it. quinn hands ten datagrams to the kernel at once, and together they must stay below 64 KiB.
-pub const DATAGRAM_BYTES_MAX: u16 = 6_500;
 
 const IDLE_TIMEOUT: Duration = Duration::from_millis(2_000);
 pub(crate) const KEEP_ALIVE: Duration = Duration::from_millis(500);
@@ -217,9 +214,7 @@ fn transport() -> quinn::TransportConfig {
     transport.keep_alive_interval(Some(KEEP_ALIVE));
     transport.stream_receive_window(STREAM_WINDOW_BYTES.into());
     transport.max_concurrent_uni_streams(0_u32.into());
-    let mut discovery = quinn::MtuDiscoveryConfig::default();
-    discovery.upper_bound(DATAGRAM_BYTES_MAX);
-    transport.mtu_discovery_config(Some(discovery));
+    datagrams::send_large(&mut transport);
     transport
 }
 

@@ -10,12 +10,11 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 use super::{Connection, ExchangeError, Lane, Link};
 use crate::clock::{Stopwatch, wall_ms};
+use crate::datagrams;
 use crate::error::{Error, SetupError};
 use crate::identity::Identity;
 use crate::retry::TryOutcome;
-use crate::tls::{
-    CLOSED_FOR_CLUSTER, CLOSED_FOR_REVOCATION, CLOSED_FOR_ROLE, CLOSED_FOR_TOKEN, DATAGRAM_BYTES_MAX, SERVER_NAME,
-};
+use crate::tls::{CLOSED_FOR_CLUSTER, CLOSED_FOR_REVOCATION, CLOSED_FOR_ROLE, CLOSED_FOR_TOKEN, SERVER_NAME};
 
 /// A server that takes longer is left for another one.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -219,6 +218,6 @@ fn endpoint(bind: SocketAddr) -> std::io::Result<quinn::Endpoint> {
     socket.set_send_buffer_size(SOCKET_BUFFER_BYTES)?;
     socket.bind(&bind.into())?;
     let mut config = quinn::EndpointConfig::default();
-    config.max_udp_payload_size(DATAGRAM_BYTES_MAX).expect("QUIC allows this size");
+    datagrams::receive_large(&mut config);
     quinn::Endpoint::new(config, None, socket.into(), Arc::new(quinn::TokioRuntime))
 }

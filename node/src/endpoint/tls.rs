@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{ConnectionId, EndpointConfig, IdleTimeout, VarInt};
-use quorla_client::{ALPN as CLIENT_ALPN, DATAGRAM_BYTES_MAX, ENTRY_ALPN, SERVER_NAME};
+use quorla_client::{ALPN as CLIENT_ALPN, ENTRY_ALPN, SERVER_NAME, datagrams};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
@@ -82,7 +82,7 @@ impl Tls {
     pub(super) fn endpoint_config(&self) -> EndpointConfig {
         let mut config = EndpointConfig::new(Arc::new(ResetKey::of(&self.identity.current().credentials.key)));
         config.cid_generator(|| Box::new(ConnectionIds));
-        config.max_udp_payload_size(DATAGRAM_BYTES_MAX).expect("QUIC allows this size");
+        datagrams::receive_large(&mut config);
         config
     }
 
@@ -143,13 +143,11 @@ fn dialled_transport(idle: IdleTimeout, idle_timeout: Duration) -> quinn::Transp
 }
 
 fn common_transport(idle: IdleTimeout) -> quinn::TransportConfig {
-    let mut discovery = quinn::MtuDiscoveryConfig::default();
-    discovery.upper_bound(DATAGRAM_BYTES_MAX);
     let mut transport = quinn::TransportConfig::default();
+    datagrams::send_large(&mut transport);
     transport
         .max_idle_timeout(Some(idle))
         .initial_rtt(INITIAL_RTT)
-        .mtu_discovery_config(Some(discovery))
         .max_concurrent_uni_streams(VarInt::from_u32(0))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES))
         .send_window(u64::from(NODE_WINDOW_BYTES))

@@ -211,3 +211,17 @@ async fn peer_that_shut_down_is_reached_again_when_it_is_back() {
     };
     assert_eq!(soon(reached).await.0.channel, Channel::APPEND);
 }
+
+#[tokio::test]
+async fn a_new_connection_may_send_several_large_datagrams_without_waiting() {
+    let pair = Pair::new();
+    let connection = soon(pair.first.connect(&address(&pair.second), Traffic::Bulk)).await.unwrap();
+    let large = async {
+        while connection.stats().path.current_mtu < 6_000 {
+            tokio::task::yield_now().await;
+        }
+        connection.stats().path
+    };
+    let path = soon(large).await;
+    assert!(path.cwnd >= 8 * u64::from(path.current_mtu), "{path:?}");
+}

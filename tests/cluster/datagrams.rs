@@ -1,4 +1,4 @@
-//! Connections use large datagrams where the network carries them, and go on when it no longer does.
+//! Connections use large datagrams where the network carries them, and fall back to small ones when large ones are lost.
 
 use quorla_client::{Client, JobRequest, JobState};
 use quorla_tests::relay::{ETHERNET_BYTES_MAX, Relay};
@@ -22,8 +22,10 @@ async fn large_datagrams_are_used_until_the_network_loses_them() {
     }
     assert!(relay.largest().iter().all(|bytes| *bytes > 4 * ETHERNET_BYTES_MAX), "{:?}", relay.largest());
 
+    let handshake_datagrams = relay.handshake_datagrams();
     relay.lose_large();
     run_large_job(&client).await;
     assert!(relay.lost() > 0);
+    assert_eq!(relay.handshake_datagrams(), handshake_datagrams, "the client connected again");
     trial.stop().await;
 }

@@ -8,6 +8,8 @@ use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 
 const DATAGRAM_BYTES_MAX: usize = 65_536;
+/// This bit is set in the first byte of a QUIC packet that belongs to a handshake.
+const LONG_HEADER: u8 = 0x80;
 /// The largest UDP payload on Ethernet without jumbo frames.
 pub const ETHERNET_BYTES_MAX: usize = 1_472;
 
@@ -24,13 +26,17 @@ struct Path {
     loses_replies: AtomicBool,
     loses_large: AtomicBool,
     lost: AtomicU64,
+    handshake_datagrams: AtomicU64,
     largest_request: AtomicUsize,
     largest_reply: AtomicUsize,
 }
 
 impl Path {
     /// Notes a datagram, and says whether it gets through.
-    fn carries(&self, bytes: usize, is_reply: bool) -> bool {
+    fn carries(&self, datagram: &[u8], is_reply: bool) -> bool {
+        let bytes = datagram.len();
+        let is_handshake = datagram.first().is_some_and(|first| first & LONG_HEADER != 0);
+        self.handshake_datagrams.fetch_add(u64::from(is_handshake), Ordering::SeqCst);
         let largest = if is_reply { &self.largest_reply } else { &self.largest_request };
         largest.fetch_max(bytes, Ordering::SeqCst);
         let is_lost = is_reply && self.loses_replies.load(Ordering::SeqCst)
@@ -77,6 +83,12 @@ impl Relay {
         [&self.path.largest_request, &self.path.largest_reply].map(|largest| largest.load(Ordering::SeqCst))
     }
 
+    /// Datagrams of handshakes so far. Each new connection adds some.
+    #[must_use]
+    pub fn handshake_datagrams(&self) -> u64 {
+        self.path.handshake_datagrams.load(Ordering::SeqCst)
+    }
+
     /// Datagrams lost so far.
     #[must_use]
     pub fn lost(&self) -> u64 {
@@ -101,7 +113,7 @@ async fn forward(front: Arc<UdpSocket>, node: SocketAddr, path: Arc<Path>) {
                 back
             }
         };
-        if path.carries(length, false) {
+        if path.carries(&datagram[..length], false) {
             back.send_to(&datagram[..length], node).await.ok();
         }
     }
@@ -110,7 +122,7 @@ async fn forward(front: Arc<UdpSocket>, node: SocketAddr, path: Arc<Path>) {
 async fn reply(back: Arc<UdpSocket>, (front, client): (Arc<UdpSocket>, SocketAddr), path: Arc<Path>) {
     let mut datagram = vec![0; DATAGRAM_BYTES_MAX];
     while let Ok((length, _)) = back.recv_from(&mut datagram).await {
-        if path.carries(length, true) {
+        if path.carries(&datagram[..length], true) {
             front.send_to(&datagram[..length], client).await.ok();
         }
     }

@@ -17,11 +17,13 @@ const TURN: Duration = Duration::from_millis(57);
 pub(crate) async fn run([first, second]: [Command; 2]) -> Result<[Output; 2]> {
     let mut interrupt = unix::signal(SignalKind::interrupt())?;
     let mut terminate = unix::signal(SignalKind::terminate())?;
+    let mut hangup = unix::signal(SignalKind::hangup())?;
     let mut processes = [start(first)?, start(second)?];
     let ended = tokio::select! {
         ended = alternate(&mut processes) => ended,
         _ = interrupt.recv() => Err(anyhow!("interrupted")),
         _ = terminate.recv() => Err(anyhow!("terminated")),
+        _ = hangup.recv() => Err(anyhow!("the terminal was closed")),
     };
     // After an interruption or an error, this ends what still runs or is frozen.
     for process in &mut processes {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds packages in target/package/: a Python wheel with the program and the client, a Debian package, a tarball, and the
-# program alone, which ops/container/Containerfile copies.
+# program and its libraries' licences as single files, which ops/container/Containerfile copies.
 #
 # With micromamba, the program is compiled by conda-forge's gcc against glibc 2.28 and runs on every Linux distribution
 # since 2018. Without micromamba it is compiled by this machine's gcc and needs this machine's glibc or a newer one.
@@ -9,6 +9,7 @@ cd "$(dirname "$0")/.."
 oldest_glibc=2.28
 machine=$(uname -m)
 out=$(realpath -m "${CARGO_TARGET_DIR:-target}")/package
+licences=$out/THIRD-PARTY-LICENSES
 toolchain=$PWD/.tools/portable
 version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)
 
@@ -60,7 +61,7 @@ build() {
 
 wheel() {
     rm -f "$out"/quorla-*.whl
-    QUORLA_PACKAGE_PROGRAM="$out/quorla" QUORLA_PACKAGE_PLATFORM="manylinux_${glibc/./_}_$machine" \
+    QUORLA_PACKAGE_PROGRAM="$out/quorla" QUORLA_PACKAGE_LICENCES="$licences" QUORLA_PACKAGE_PLATFORM="manylinux_${glibc/./_}_$machine" \
         python3 -m pip wheel --quiet --disable-pip-version-check --no-deps --wheel-dir "$out" client/python
 }
 
@@ -68,7 +69,7 @@ archive() {
     local name=quorla-$version-linux-$machine
     rm -rf "${out:?}/$name"
     mkdir -p "$out/$name"
-    cp -r "$out/quorla" cluster.toml LICENSE CHANGELOG.md docs ops "$out/$name/"
+    cp -r "$out/quorla" cluster.toml LICENSE "$licences" CHANGELOG.md docs ops "$out/$name/"
     tar -C "$out" --owner 0 --group 0 -czf "$out/$name.tar.gz" "$name"
     rm -rf "${out:?}/$name"
 }
@@ -81,7 +82,7 @@ debian_package() {
     install -D -m 644 ops/debian/cluster.toml "$root/etc/quorla/cluster.toml"
     install -D -m 644 cluster.toml "$root/usr/share/doc/quorla/cluster.toml"
     install -D -m 644 LICENSE "$root/usr/share/doc/quorla/copyright"
-    install -D -m 644 docs/*.md -t "$root/usr/share/doc/quorla/"
+    install -D -m 644 "$licences" docs/*.md -t "$root/usr/share/doc/quorla/"
     install -D -m 644 ops/logrotate/quorla "$root/etc/logrotate.d/quorla"
     mkdir -p "$root/lib/systemd/system" "$root/usr/share/bash-completion/completions" "$root/DEBIAN"
     sed 's|/usr/local/bin/|/usr/bin/|; /^# A Quorla node/,/^$/d' ops/systemd/quorla.service > "$root/lib/systemd/system/quorla.service"
@@ -108,6 +109,7 @@ CONTROL
 
 find_compiler
 build
+scripts/licences.sh > "$licences"
 wheel
 archive
 debian_package

@@ -25,8 +25,10 @@ def double(value, job):
 worker.run()
 WORKER
 
-try() { # name program python
-    local name=$1 program=$2 python=$3
+try() { # name, folder of the installed package, path of the program in it
+    local name=$1 program=$2/$3 python=$place/venv/bin/python
+    grep -rq --include THIRD-PARTY-LICENSES '^==> .*/rocksdb/LICENSE.leveldb$' "$2" \
+        || { say "$name: the licences of the libraries are missing"; exit 1; }
     export XDG_STATE_HOME=$place/$name-state
     cd "$place"
     "$program" dev --data-dir "$place/$name-data" > "$place/$name.log" 2>&1 &
@@ -43,13 +45,13 @@ try() { # name program python
 
 python3 -m venv "$place/venv"
 "$place/venv/bin/pip" install --quiet --disable-pip-version-check "$out"/quorla-*.whl
-try wheel "$place/venv/bin/quorla" "$place/venv/bin/python"
+try wheel "$place/venv" bin/quorla
 
 mkdir "$place/archive"
 tar -C "$place/archive" --strip-components 1 -xzf "$out"/quorla-*.tar.gz
-try archive "$place/archive/quorla" "$place/venv/bin/python"
+try archive "$place/archive" quorla
 
 if command -v dpkg-deb >/dev/null; then
     dpkg-deb -x "$out"/quorla_*.deb "$place/debian"
-    try debian "$place/debian/usr/bin/quorla" "$place/venv/bin/python"
+    try debian "$place/debian" usr/bin/quorla
 fi

@@ -19,4 +19,5 @@ class ProgramHook(BuildHookInterface[Any]):
         program = os.environ.get("QUORLA_PACKAGE_PROGRAM")
         if program and version == "standard":
             build_data["shared_scripts"][program] = "quorla"
+            build_data["extra_metadata"][os.environ["QUORLA_PACKAGE_LICENCES"]] = "THIRD-PARTY-LICENSES"
             build_data["tag"] = f"py3-none-{os.environ['QUORLA_PACKAGE_PLATFORM']}"

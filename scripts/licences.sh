@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# Prints the licences of the libraries in the program. Most of them require that their text accompanies each copy of it.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+source .tools/env.sh
+export LC_ALL=C
+
+# Licence files that don't apply to the program: those of folders that are not compiled, and the GPL where a library offers
+# a permissive licence as an alternative.
+unused='/(contrib|examples|programs|snappy|tests)/|/(rocksdb|zstd)/COPYING$|/COPYING\.A?GPL'
+
+die() { printf 'licences: %s\n' "$*" >&2; exit 1; }
+
+# "NAME vVERSION|LICENCE|REPOSITORY" of each crate that is linked into the program, without Quorla's own.
+crates=$(cargo tree --locked --package quorla-cli --edges normal,no-proc-macro --prefix none --format '{p}|{l}|{r}' \
+    | sed '/^quorla-/d; s/ (\*)$//' | sort -u)
+folders=$(cargo metadata --locked --format-version 1 --filter-platform "$(uname -m)-unknown-linux-gnu" \
+    | grep -o '"manifest_path":"[^"]*"' | cut -d'"' -f4 | sed 's|/Cargo.toml$||')
+
+# Below the top folder are the files of the C and C++ libraries that a crate contains.
+licence_files() { # folder
+    find "$1" -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'copyright*' -o -iname 'notice*' \) \
+        -printf '/%P\n' | sed -E "\%$unused%d" | sort
+}
+
+authors() { # folder
+    awk '/^authors = /, /\]$/' "$1/Cargo.toml" | awk -F'"' 'NF > 1 { printf "%s%s", (n++ ? ", " : "; by "), $2 }'
+}
+
+cat <<'TEXT'
+The program quorla contains Rust's standard library (MIT OR Apache-2.0) and the libraries in this list. Their licence files
+follow the list. If a library includes no licence file, the standard text of its licence applies.
+
+TEXT
+
+# Many files are equal, so each text is printed once. The keys are checksums.
+declare -A names paths
+sums=()
+while IFS='|' read -r crate licence repository; do
+    name=${crate/ v/-}
+    folder=$(awk -F/ -v name="$name" '$NF == name' <<< "$folders")
+    [ -d "$folder" ] || die "the sources of $crate were not found"
+    printf '%s: %s%s%s\n' "$crate" "$licence" "$(authors "$folder")" "${repository:+; $repository}"
+    for file in $(licence_files "$folder"); do
+        ! grep -qE '^ *GNU .*GENERAL PUBLIC LICENSE' "$folder$file" \
+            || die "$name$file is a GPL. If it does not apply to the program, add it to \`unused\` in $0"
+        sum=$(sha256sum < "$folder$file")
+        [ -n "${paths[$sum]:-}" ] || { paths[$sum]=$folder$file; sums+=("$sum"); }
+        names[$sum]+="==> $name$file"$'\n'
+    done
+done <<< "$crates"
+
+for sum in "${sums[@]}"; do
+    printf '\n\n%s\n' "${names[$sum]}"
+    cat "${paths[$sum]}"
+done

@@ -5,6 +5,8 @@ cd "$(dirname "$0")/.."
 source .tools/env.sh
 export LC_ALL=C
 
+# The files with licences. xxHash, a part of RocksDB, has its licence only in comments.
+licence_paths='/\.?(licen[cs]e|copying|copyright|notice)|/rocksdb/util/(xxhash|xxph3)\.h$'
 # Licence files that don't apply to the program: those of folders that are not compiled, and the GPL where a library offers
 # a permissive licence as an alternative.
 unused='/(contrib|examples|programs|snappy|tests)/|/(rocksdb|zstd)/COPYING$|/COPYING\.A?GPL'
@@ -17,10 +19,17 @@ crates=$(cargo tree --locked --package quorla-cli --edges normal,no-proc-macro -
 folders=$(cargo metadata --locked --format-version 1 --filter-platform "$(uname -m)-unknown-linux-gnu" \
     | grep -o '"manifest_path":"[^"]*"' | cut -d'"' -f4 | sed 's|/Cargo.toml$||')
 
-# Below the top folder are the files of the C and C++ libraries that a crate contains.
+# Also searches subfolders, which hold the licences of bundled C and C++ libraries.
 licence_files() { # folder
-    find "$1" -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'copyright*' -o -iname 'notice*' \) \
-        -printf '/%P\n' | sed -E "\%$unused%d" | sort
+    find "$1" -type f -printf '/%P\n' | sed -nE "\%$unused%d; \%$licence_paths%Ip" | sort
+}
+
+# Of an xxHash header, only the comment with the licence is printed.
+text() { # file
+    case $1 in
+        *.h) sed -n '/Yann Collet/,/\*\//{p; /\*\//q}' "$1" ;;
+        *) cat "$1" ;;
+    esac
 }
 
 authors() { # folder
@@ -28,8 +37,11 @@ authors() { # folder
 }
 
 cat <<'TEXT'
-The program quorla contains Rust's standard library (MIT OR Apache-2.0) and the libraries in this list. Their licence files
-follow the list. If a library includes no licence file, the standard text of its licence applies.
+The program quorla contains the libraries in this list. Their licence files follow the list. If a library includes no licence
+file, the standard text of its licence applies.
+
+It also contains Rust's standard library with its dependencies (MIT OR Apache-2.0), and GCC's runtime libraries, whose
+Runtime Library Exception permits this.
 
 TEXT
 
@@ -52,5 +64,5 @@ done <<< "$crates"
 
 for sum in "${sums[@]}"; do
     printf '\n\n%s\n' "${names[$sum]}"
-    cat "${paths[$sum]}"
+    text "${paths[$sum]}"
 done

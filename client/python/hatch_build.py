@@ -1,6 +1,7 @@
 """Adds the program `quorla` to the wheel if QUORLA_PACKAGE_PROGRAM names it, so that `pip install` installs both.
+QUORLA_PACKAGE_PLATFORM must then name the platform, and QUORLA_PACKAGE_LICENCES the output of scripts/licences.sh.
 
-Without that variable, as in an install from a git repository, the wheel has only the client, and fits every platform.
+Without the program, as in an install from a git repository, the wheel has only the client, and fits every platform.
 """
 
 from __future__ import annotations

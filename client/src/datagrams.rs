@@ -16,7 +16,8 @@ pub fn receive_large(endpoint: &mut EndpointConfig) {
     endpoint.max_udp_payload_size(DATAGRAM_BYTES_MAX).expect("QUIC allows this size");
 }
 
-/// Lets a connection search for the largest datagram that its network carries (path MTU discovery).
+/// Lets a connection search for the largest datagram that its network carries (path MTU discovery), and gives it a
+/// congestion window with room for several of them.
 pub fn send_large(transport: &mut TransportConfig) {
     let mut discovery = MtuDiscoveryConfig::default();
     discovery.upper_bound(DATAGRAM_BYTES_MAX);

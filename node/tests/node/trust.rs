@@ -163,3 +163,9 @@ async fn dial_and_hear(from: &Endpoint, to: &Endpoint) -> Result<Connection, Dia
 async fn eventually_dials(from: &Endpoint, to: &Endpoint) {
     dial_and_hear(from, to).await.unwrap();
 }
+
+/// A newer aws-lc could ignore `AWS_LC_SYS_NO_JITTER_ENTROPY` (`.cargo/config.toml`) without a warning.
+#[test]
+fn random_numbers_do_not_wait_for_a_measurement_of_timing_jitter() {
+    assert!(aws_lc_rs::try_fips_cpu_jitter_entropy().is_err());
+}

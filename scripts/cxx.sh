@@ -6,12 +6,13 @@
 # headers. Here the call for the first file of a group compiles the whole group, and the calls for the others write
 # empty objects. The groups follow from RocksDB's list of sources alone, so the calls need not be coordinated.
 #
-# Cargo does not notice changes of this script. Run `cargo clean -p librocksdb-sys` after one, also with `--release`.
+# Cargo does not notice changes of this script. After changing it, run `cargo clean -p librocksdb-sys`, both with and
+# without `--release`.
 set -euo pipefail
 sources=rocksdb_lib_sources.txt # in the folder of the package, where its build script runs
 
 # Two groups hold the files that are busy in profiles of `quorla bench noop` and `quorla bench growth`. Each name is the
-# end of a path, without `.cc`. Check the names after an upgrade of RocksDB: one that matches no file is ignored.
+# end of a path, without `.cc`. Check the names after an upgrade of RocksDB: a name that matches no file is ignored.
 #
 # These files run for each record that is written, flushed or compacted. Calls between them can be inlined.
 per_record=(arena block block_based_table_builder block_based_table_iterator block_builder builder coding
@@ -19,7 +20,7 @@ per_record=(arena block block_based_table_builder block_based_table_iterator blo
     crc32c_arm64 dbformat dynamic_bloom filter_policy flush_block_policy full_filter_block hash index_builder memtable
     meta_blocks output_validator random range_del_aggregator skiplistrep slice sst_partitioner status
     subcompaction_state table_properties_collector version_edit write_batch xxhash)
-# These run for each read or write.
+# These run once for each look-up, scan or batch of writes.
 per_request=(arena_wrapped_db_iter block_based_table_reader block_fetcher c column_family db_impl db_impl_write db_iter
     get_context log_writer lru_cache merging_iterator table/format table_cache version_set writable_file_writer
     write_thread)
@@ -53,8 +54,8 @@ else
     for at in "${!others[@]}"; do [ "${others[at]}" = "$file" ] && break; done
     group=("${others[@]:at - at % group_files:group_files}")
     flags=(-Os)
-    # The linker keeps one copy of each function from a header, so the busy files may get the string functions of this
-    # group. With -Os alone, those would copy with `rep movsb`, which is slow for short strings.
+    # The linker keeps one copy of each function from a header, so the busy files may call this group's copies of the
+    # string functions. With -Os alone, those would copy with `rep movsb`, which is slow for short strings.
     [ "$HOSTTYPE" != x86_64 ] || flags+=(-mstringop-strategy=libcall)
 fi
 [ "$file" = "${group[0]}" ] || exec "${@:1:$#-1}" -x c++ /dev/null

@@ -6,6 +6,7 @@ mod restore;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use quorla_client::amount::size;
 use quorla_node::backup::{Backup, BackupError, BackupKey, Listed, Vault};
 
 use crate::exit::Exit;
@@ -106,7 +107,7 @@ async fn list(place: &Place, output: &Output) -> Result<Exit, Fault> {
             backup.name.clone(),
             date(backup.made_ms),
             backup.copied.index.to_string(),
-            mebibytes(backup.bytes()),
+            size(backup.bytes()),
             if backup.sealed { "yes" } else { "no" }.to_owned(),
             backup.copied.node.clone(),
         ]);
@@ -121,7 +122,7 @@ async fn verify(which: &Which, output: &Output) -> Result<Exit, Fault> {
     let damages = vault.verify(&backup).await.map_err(fault)?;
     if damages.is_empty() {
         let mut table = Table::pairs();
-        table.pair(&backup.name, format!("ok, {} in {} files", mebibytes(backup.bytes()), backup.files.len()));
+        table.pair(&backup.name, format!("ok, {} in {} files", size(backup.bytes()), backup.files.len()));
         return printed(output, &Document { json: summary(&backup), table, ids: vec![backup.name] }, Exit::OK);
     }
     let mut fault = Fault::new(Exit::OTHER, "backup_damaged", format!("verify {}: it is damaged", backup.name));
@@ -134,10 +135,6 @@ fn summary(backup: &Backup) -> serde_json::Value {
     serde_json::json!({
         "name": backup.name, "made_ms": backup.made_ms, "sealed": backup.sealed, "bytes": backup.bytes(), "of": backup.copied,
     })
-}
-
-fn mebibytes(bytes: u64) -> String {
-    format!("{}.{} MiB", bytes >> 20, ((bytes & 0xF_FFFF) * 10) >> 20)
 }
 
 fn fault(error: BackupError) -> Fault {

@@ -86,6 +86,17 @@ async fn all_disks_are_wiped_and_the_cluster_begins_anew_from_its_backup() {
 }
 
 #[tokio::test]
+async fn a_small_backup_shows_its_size_in_kibibytes() {
+    let trial = Trial::start(settings(1)).await;
+    let (shell, place) = (Shell::of(&trial), tempfile::tempdir().unwrap());
+    for command in ["create", "list", "verify"] {
+        let output = shell.run(&["backup", command, &text(place.path())]).output().await.unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains(" KiB"), "{command}: {output:?}");
+    }
+    trial.stop().await;
+}
+
+#[tokio::test]
 async fn whoever_leads_backs_up_what_it_leads() {
     let place = tempfile::tempdir().unwrap();
     let target = text(&place.path().join("target"));

@@ -1,11 +1,12 @@
 //! `quorla backup create`.
 
 use clap::Args;
+use quorla_client::amount::size;
 use quorla_client::clock::Stopwatch;
 use quorla_node::backup::{Created, Pruned, RemoteCopy};
 use quorla_node::clock::SystemClock;
 
-use super::{Place, fault, mebibytes, summary};
+use super::{Place, fault, summary};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, printed, span};
@@ -42,7 +43,7 @@ pub(super) async fn run(create: Create, session: &Session, output: &Output) -> R
     table.pair("backup", &backup.name);
     table.pair("up to entry", backup.copied.index);
     table.pair("content hash", &backup.copied.content_hash);
-    table.pair("size", format!("{}, {} of it sent", mebibytes(backup.bytes()), mebibytes(bytes_sent)));
+    table.pair("size", format!("{}, {} of it sent", size(backup.bytes()), size(bytes_sent)));
     table.pair("took", span(took_ms));
     table.maybe("removed", (!removed.is_empty()).then(|| removed.join(", ")));
     let json = serde_json::json!({ "backup": summary(&backup), "bytes_sent": bytes_sent, "removed": removed, "took_ms": took_ms });

@@ -22,8 +22,13 @@ pub(crate) struct Starting(File);
 
 impl Starting {
     pub(crate) fn begin() -> Result<Self, Fault> {
-        let path = state_directory().join(LOCK);
-        let locked = create_dir_all(state_directory()).and_then(|()| File::create(&path)).and_then(|file| {
+        let directory = state_directory();
+        create_dir_all(&directory).map_err(|error| {
+            Fault::other(format!("create the directory {}", directory.display()), error)
+                .hint("Profiles are stored there. To choose another place, set XDG_STATE_HOME.")
+        })?;
+        let path = directory.join(LOCK);
+        let locked = File::create(&path).and_then(|file| {
             file.lock()?;
             Ok(Self(file))
         });

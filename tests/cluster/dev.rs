@@ -57,7 +57,7 @@ async fn dev_tells_how_to_reach_it_which_node_ended_how_and_what_it_started_agai
 }
 
 #[tokio::test]
-async fn an_interrupted_drill_leaves_no_node_down() {
+async fn an_interrupted_drill_leaves_no_node_down_and_no_delayed_job() {
     let state = tempfile::tempdir().unwrap();
     let mut dev = quorla(&["dev", "--nodes", "3"], state.path()).spawn().unwrap();
     let mut told = BufReader::new(dev.stderr.take().unwrap()).lines();
@@ -74,8 +74,27 @@ async fn an_interrupted_drill_leaves_no_node_down() {
     interrupt_drill("kill-leader", "killed the leader", state.path()).await;
     until(&mut told, " again, quic ").await;
 
+    let probes = quorla(&["job", "list", "--name", "drill-probe", "-o", "jsonl"], state.path()).output().await.unwrap();
+    let jobs = serde_json::Deserializer::from_slice(&probes.stdout).into_iter::<Value>();
+    let states: Vec<_> = jobs.map(|job| job.unwrap()["state"].clone()).collect();
+    assert_eq!(states, ["cancelled", "cancelled"], "{probes:?}");
+
     send_signal(dev.id().unwrap(), Signal::INT);
     assert_eq!(dev.wait().await.unwrap().code(), Some(0));
+}
+
+#[tokio::test]
+async fn dev_names_the_directory_that_it_cannot_create() {
+    let state = tempfile::tempdir().unwrap();
+    let directory = state.path().join("quorla");
+    std::fs::write(&directory, "a file, such as the downloaded program").unwrap();
+
+    let refused = quorla(&["dev"], state.path()).output().await.unwrap();
+
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(1), "{said}");
+    assert!(said.contains(&format!("create the directory {}: ", directory.display())), "{said}");
+    assert!(said.contains("XDG_STATE_HOME"), "{said}");
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! Measures outages: submits one small job after the other, and records the longest time between two accepted submits.
 //!
 //! All submits have the same idempotency key, and their job is delayed until tomorrow. So only submitting is measured:
-//! each answer needs an entry on the disks of a majority. The lists of jobs show only one job, which is cancelled at
-//! the end.
+//! each answer needs an entry on the disks of a majority. The lists of jobs show only one job. It is cancelled after
+//! the first submit, so that an interrupted drill does not leave it waiting.
 
 use std::time::Duration;
 
@@ -44,17 +44,16 @@ impl Probe {
 async fn probe(client: Client, stopped: watch::Receiver<bool>) -> Result<Outages, Error> {
     let job = job(&client);
     let (mut longest_ms, mut accepted) = (0, 0);
-    let mut probed = None;
     let mut since = Stopwatch::start();
     while !*stopped.borrow() {
-        probed = Some(client.submit(job.clone()).await?.job_id);
+        let submitted = client.submit(job.clone()).await?;
         accepted += 1;
         longest_ms = longest_ms.max(since.elapsed_ms());
+        if accepted == 1 {
+            client.cancel(submitted.job_id).await?;
+        }
         since = Stopwatch::start();
         tokio::time::sleep(PAUSE).await;
-    }
-    if let Some(job) = probed {
-        client.cancel(job).await?;
     }
     Ok(Outages { longest_ms, accepted })
 }

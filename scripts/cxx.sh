@@ -20,7 +20,7 @@ per_record=(arena block block_based_table_builder block_based_table_iterator blo
     crc32c_arm64 dbformat dynamic_bloom filter_policy flush_block_policy full_filter_block hash index_builder memtable
     meta_blocks output_validator random range_del_aggregator skiplistrep slice sst_partitioner status
     subcompaction_state table_properties_collector version_edit write_batch xxhash)
-# These run once for each look-up, scan or batch of writes.
+# These run for look-ups, scans and batches of writes.
 per_request=(arena_wrapped_db_iter block_based_table_reader block_fetcher c column_family db_impl db_impl_write db_iter
     get_context log_writer lru_cache merging_iterator table/format table_cache version_set writable_file_writer
     write_thread)

@@ -10,9 +10,11 @@ pub struct GroupId(pub u16);
 /// First table tag that belongs to this crate instead of the ledger.
 pub(crate) const OWN_TAG_MIN: u8 = 0xF0;
 
+/// The key of the applied log id and the membership, without the group.
+pub(crate) const APPLIED: [u8; 1] = [OWN_TAG_MIN];
+
 const ENTRY: u8 = b'L';
 const META: u8 = b'M';
-const TAG_APPLIED: u8 = 0xF0;
 const ENTRY_KEY_BYTES: usize = 11;
 
 /// What the log keeps besides its entries.
@@ -66,7 +68,7 @@ pub(crate) fn write_state(whole: &mut Vec<u8>, group: GroupId, key: &[u8]) {
 /// Where the applied log id and the membership lie.
 pub(crate) fn applied(group: GroupId) -> [u8; 3] {
     let [high, low] = group.0.to_be_bytes();
-    [high, low, TAG_APPLIED]
+    [high, low, APPLIED[0]]
 }
 
 /// The ledger key inside a state key of this group; `None` for other groups and for our own records.

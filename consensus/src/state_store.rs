@@ -1,7 +1,8 @@
 //! The state of one group: the ledger's tables in RocksDB, its hot state in memory, one applied index over both.
 //!
 //! Writes go without a WAL, because the Raft log is one; the applied id, the membership and the ledger's changes
-//! are one batch (R4). The hot state and the database are replaced as one when a snapshot is installed (R3).
+//! are one batch (R4). While the tables have no readers, one batch holds many entries. The hot state and the database are replaced
+//! as one when a snapshot is installed (R3).
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -22,8 +23,10 @@ use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 mod apply;
 mod checksums;
+mod collected;
 mod content_hash;
 mod database;
+mod error;
 mod first_keys;
 mod install;
 mod manifest;
@@ -32,13 +35,13 @@ mod owned_snapshot;
 mod rebuild;
 mod recent;
 mod shelf;
+mod stored;
 mod view;
 mod walk;
-mod written;
 
 pub use content_hash::ContentHash;
 pub(crate) use database::StateDb;
-pub use database::StateError;
+pub use error::StateError;
 pub(crate) use install::place;
 pub(crate) use manifest::{FILE_NAME as MANIFEST, FileEntry, Manifest};
 pub use shelf::KeptSnapshot;
@@ -133,7 +136,7 @@ impl StateStore {
     /// A consistent view of the tables as they are now.
     pub fn view(&self) -> Result<View, ViewError> {
         self.shared.newest.view(|| {
-            let database = Arc::clone(&self.shared.hot().database);
+            let database = self.shared.written_database().map_err(ViewError::new)?;
             View::new(database, self.shared.options.group)
         })
     }
@@ -164,8 +167,8 @@ impl StateStore {
 
     /// The hash of everything here. Blocks.
     pub(crate) fn hash_content(&self) -> Result<ContentHash, StateError> {
-        let database = Arc::clone(&self.shared.hot().database);
-        let index = database.applied(self.shared.options.group)?.log_id.map_or(0, |last| last.index);
+        let database = self.shared.written_database()?;
+        let index = database.applied()?.log_id.map_or(0, |last| last.index);
         content_hash::of_database(database.rocks(), self.shared.options.group, index)
             .map_err(StateError::rocks("read", database.path()))
     }
@@ -179,7 +182,7 @@ impl StateStore {
     /// Builds a snapshot and puts it on the shelf. Blocks. A failure discards it and is no more than that (R22), unless
     /// it found the state itself damaged.
     pub(crate) fn build_snapshot(&self, purpose: Purpose) -> Result<Arc<KeptSnapshot>, StateError> {
-        let database = Arc::clone(&self.shared.hot().database);
+        let database = self.shared.written_database()?;
         let since = Instant::now();
         let built = self.shared.shelf.build(&database, self.shared.options.group, purpose);
         metrics::snapshot_built(since.elapsed());
@@ -191,8 +194,7 @@ impl StateStore {
 
     /// Makes everything that was applied durable, so that a restart replays little. Blocks.
     pub(crate) fn flush(&self) -> Result<(), StateError> {
-        let database = Arc::clone(&self.shared.hot().database);
-        database.flush()
+        self.shared.written_database()?.flush()
     }
 }
 
@@ -201,7 +203,14 @@ impl Shared {
         self.hot.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The tables have all up to that index, whose entry changed this: whoever hears of it finds it in the next view.
+    /// The database, after all collected changes were written to it. If that fails, the node stops (R22).
+    fn written_database(&self) -> Result<Arc<StateDb>, StateError> {
+        let database = Arc::clone(&self.hot().database);
+        database.write_collected().inspect_err(|error| drop(self.fatal("write", error)))?;
+        Ok(database)
+    }
+
+    /// Publishes the index of a stored entry. Later views include its changes.
     fn tell_applied(&self, index: u64, changes: Changes) {
         self.newest.outdate(index, changes);
         self.applied.send_replace(index);

@@ -1,5 +1,5 @@
-//! Applies committed entries, one after the other: the ledger first, then one batch with its changes and the applied
-//! id, then the replies.
+//! Applies committed entries, one after the other: first to the ledger, then its changes and the applied id are stored
+//! together, then the replies are sent.
 //!
 //! A panic in the ledger ends the process and names the entry, because every replica would meet it (R8).
 
@@ -12,39 +12,39 @@ use openraft::storage::ApplyResponder;
 use quorla_ledger::batch::{Batch, BatchError};
 use quorla_ledger::ledger::Divergence;
 use quorla_ledger::{Applied as LedgerApplied, Changes, Entry as LedgerEntry};
-use rocksdb::WriteBatch;
 use tokio::time::Instant;
 
+use super::collected::Collected;
 use super::database::Applied;
-use super::written::WrittenRecords;
-use super::{Hot, Shared, StateDb};
+use super::stored::StoredRecords;
+use super::{Hot, Shared};
 use crate::codec;
 use crate::failpoints;
 use crate::fatal::Fatal;
-use crate::keys;
 use crate::metrics;
 use crate::types::{Entry, Payload, Replies, StoredMembership, TypeConfig};
 
-/// What a record takes in a batch besides its ledger key and its value, at most: kind, group and two lengths.
-const RECORD_BYTES_MORE: usize = 13;
-
-/// What one entry did to the hot state, to be written.
+/// What one entry did to the hot state, to be stored.
 #[derive(Default)]
 struct Done {
-    batch: WriteBatch,
     changes: Changes,
     replies: Replies,
     wants_content_hash: bool,
 }
 
 impl Shared {
-    /// Applies one entry to the hot state, writes it, tells readers, then answers. Nothing is answered when the write fails.
+    /// Applies one entry to the hot state, stores it, tells readers, then answers. Nothing is answered when a write fails.
     pub(crate) fn apply(&self, entry: Entry, responder: Option<ApplyResponder<TypeConfig>>) -> io::Result<()> {
         failpoints::check("state.apply", &self.options.directory)
             .map_err(|error| self.options.fatal.state("apply an entry to", error))?;
         let (index, since) = (entry.log_id.index, Instant::now());
-        let (done, database) = self.apply_to_hot(entry)?;
-        database.write(done.batch).map_err(|error| self.fatal("apply an entry to", &error))?;
+        let database = Arc::clone(&self.hot().database);
+        // The collected changes are locked first: if a view is writing them, the hot state stays readable meanwhile.
+        let (done, applied) = self.apply_to_hot(entry, &database.collected())?;
+        // Each view needs all changes written, so collecting them saves nothing while there are readers.
+        let may_collect = !done.wants_content_hash && !self.newest.has_readers();
+        let stored = database.store(&done.changes, &applied, may_collect);
+        stored.map_err(|error| self.fatal("apply an entry to", &error))?;
         failpoints::check("state.applied", &self.options.directory)
             .map_err(|error| self.options.fatal.state("apply an entry to", error))?;
         if done.wants_content_hash {
@@ -58,45 +58,34 @@ impl Shared {
         Ok(())
     }
 
-    fn apply_to_hot(&self, entry: Entry) -> io::Result<(Done, Arc<StateDb>)> {
+    /// Returns what the entry did, and the encoded [`Applied`] after it.
+    fn apply_to_hot(&self, entry: Entry, collected: &Collected) -> io::Result<(Done, Vec<u8>)> {
         let mut hot = self.hot();
-        let mut done = match entry.payload {
+        let done = match entry.payload {
             EntryPayload::Blank => Done::default(),
             EntryPayload::Membership(membership) => {
                 hot.membership = StoredMembership::new(Some(entry.log_id), membership);
                 Done::default()
             }
-            EntryPayload::Normal(payload) => self.apply_batch(entry.log_id.index, &payload, &mut hot)?,
+            EntryPayload::Normal(payload) => self.apply_batch(entry.log_id.index, &payload, &mut hot, collected)?,
         };
         hot.applied = Some(entry.log_id);
-        let applied = Applied { log_id: hot.applied, membership: &hot.membership };
-        done.batch.put(keys::applied(self.options.group), codec::encode(&applied)?);
-        Ok((done, Arc::clone(&hot.database)))
+        Ok((done, codec::encode(&Applied { log_id: hot.applied, membership: &hot.membership })?))
     }
 
-    fn apply_batch(&self, index: u64, payload: &Payload, hot: &mut Hot) -> io::Result<Done> {
+    fn apply_batch(&self, index: u64, payload: &Payload, hot: &mut Hot, collected: &Collected) -> io::Result<Done> {
         let batch = Batch::parse(&payload.0).map_err(|error| self.refuse_batch(index, error))?;
-        let applied = self.run_ledger(&LedgerEntry { index, batch }, hot)?;
+        let applied = self.run_ledger(&LedgerEntry { index, batch }, hot, collected)?;
         self.heed_signals(index, &applied)?;
         hot.newest_requests.note(&applied.changes);
         hot.database.first_keys.note(index, &applied.changes);
-        let bytes = applied.changes.bytes() + applied.changes.iter().len() * RECORD_BYTES_MORE;
-        let mut batch = WriteBatch::with_capacity_bytes(bytes);
-        let mut whole = Vec::new();
-        for (key, value) in applied.changes.iter() {
-            keys::write_state(&mut whole, self.options.group, key);
-            match value {
-                Some(value) => batch.put(&whole, value),
-                None => batch.delete(&whole),
-            }
-        }
         let wants_content_hash = applied.signals.content_hash_wanted;
-        Ok(Done { batch, changes: applied.changes, replies: Replies(applied.replies), wants_content_hash })
+        Ok(Done { changes: applied.changes, replies: Replies(applied.replies), wants_content_hash })
     }
 
-    fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot) -> io::Result<LedgerApplied> {
+    fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot, collected: &Collected) -> io::Result<LedgerApplied> {
         let Hot { ledger, database, newest_requests, .. } = hot;
-        let records = WrittenRecords::new(database.rocks(), self.options.group, newest_requests);
+        let records = StoredRecords::new(database.rocks(), collected, self.options.group, newest_requests);
         let outcome = catch_unwind(AssertUnwindSafe(|| ledger.apply(entry, &records)));
         if let Some(reason) = records.into_failure() {
             return Err(self.options.fatal.state("read a record of", reason));

@@ -3,17 +3,18 @@
 //! A generation is born empty or by an install; the former one is removed once its last reader is gone.
 
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
+use quorla_ledger::Changes;
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
-use super::StateOptions;
+use super::collected::{Change, Collected, Size};
 use super::first_keys::FirstKeys;
-use crate::codec::{self, CodecError};
-use crate::damage::is_damage;
+use super::{StateError, StateOptions};
+use crate::codec;
 use crate::fatal::{Fatal, FatalSignal};
 use crate::keys::{self, GroupId};
 use crate::log_store::quiet_options;
@@ -41,97 +42,12 @@ const BLOCK_BYTES: usize = 8 << 10;
 /// File size in the first level; it doubles with each further level.
 const FILE_BYTES: u64 = 4 << 20;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
+/// What a record takes in a batch besides its ledger key and its value, at most: kind, group and two lengths.
+const RECORD_BYTES_MORE: usize = 13;
 const GENERATION: &str = "generation-";
 const CURRENT_STATE: &str = "CURRENT_STATE";
 /// RocksDB's own file. If it is missing, RocksDB creates an empty database.
 const CURRENT: &str = "CURRENT";
-
-/// Why the state can't be opened, snapshotted or installed.
-#[derive(Debug, thiserror::Error)]
-pub enum StateError {
-    /// A file or directory of the state.
-    #[error("{attempt} {path}")]
-    Io {
-        /// What was attempted.
-        attempt: &'static str,
-        /// On what.
-        path: PathBuf,
-        /// The cause.
-        source: io::Error,
-    },
-    /// RocksDB refuses: damaged, full, or unreadable.
-    #[error("{attempt} the state at {path}: {reason}")]
-    Rocks {
-        /// What was attempted.
-        attempt: &'static str,
-        /// Where it lies.
-        path: PathBuf,
-        /// What RocksDB said.
-        reason: String,
-        /// Whether its content is wrong, rather than the disk full or a file locked.
-        is_damage: bool,
-    },
-    /// A file is missing that the state can't do without.
-    #[error("open the state at {path}: {missing} is missing, although it existed at the last start")]
-    Incomplete {
-        /// Where it lies.
-        path: PathBuf,
-        /// The file.
-        missing: &'static str,
-    },
-    /// A record of ours can't be read.
-    #[error("read a record of the state")]
-    Record(#[from] CodecError),
-    /// The tables make no ledger.
-    #[error("rebuild the ledger from {path}: {reason}")]
-    Ledger {
-        /// Where it lies.
-        path: PathBuf,
-        /// What the ledger said.
-        reason: String,
-    },
-    /// Commands wrote it that this program does not know.
-    #[error("read the state at {path}: commands of version {found} wrote it, this program knows {known}: upgrade it")]
-    NewerCommands {
-        /// Where it lies.
-        path: PathBuf,
-        /// Their version.
-        found: u8,
-        /// The newest one that this program knows.
-        known: u8,
-    },
-    /// A snapshot doesn't hold what its manifest or its leader says.
-    #[error("use the snapshot at {path}: {reason}")]
-    Snapshot {
-        /// Where it lies.
-        path: PathBuf,
-        /// What differs.
-        reason: String,
-    },
-}
-
-impl StateError {
-    pub(crate) fn io(attempt: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
-        move |source| Self::Io { attempt, path: path.to_path_buf(), source }
-    }
-
-    /// Whether data is corrupt or missing, rather than temporarily unreadable.
-    pub(crate) fn is_damage(&self) -> bool {
-        match self {
-            Self::Io { source, .. } => matches!(source.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound),
-            Self::Rocks { is_damage, .. } => *is_damage,
-            Self::Incomplete { .. } | Self::Record(_) | Self::Ledger { .. } | Self::Snapshot { .. } => true,
-            Self::NewerCommands { .. } => false,
-        }
-    }
-
-    pub(crate) fn rocks<E: Into<String>>(attempt: &'static str, path: &Path) -> impl FnOnce(E) -> Self {
-        move |error| {
-            let reason: String = error.into();
-            Self::Rocks { attempt, path: path.to_path_buf(), is_damage: is_damage(&reason), reason }
-        }
-    }
-}
 
 /// Which generation is in use, and up to where an install brought it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,6 +68,11 @@ pub(crate) struct Applied<M = StoredMembership> {
 pub(crate) struct StateDb {
     /// `None` only while it is being dropped.
     rocks: Option<DB>,
+    /// Changes that are not yet written to `rocks`. The lock is held while they are written, so later ones can't overtake them.
+    collected: Mutex<Collected>,
+    /// What RocksDB said when a write failed.
+    failed_write: OnceLock<String>,
+    group: GroupId,
     path: PathBuf,
     current: CurrentState,
     fatal: FatalSignal,
@@ -160,6 +81,7 @@ pub(crate) struct StateDb {
 }
 
 impl StateDb {
+    /// The records that were written. They lack the collected changes until [`Self::write_collected`].
     pub(crate) fn rocks(&self) -> &DB {
         self.rocks.as_ref().expect("the database is open until drop")
     }
@@ -177,10 +99,61 @@ impl StateDb {
         self.doomed.store(true, Ordering::Release);
     }
 
-    pub(crate) fn write(&self, batch: WriteBatch) -> Result<(), StateError> {
+    pub(super) fn collected(&self) -> MutexGuard<'_, Collected> {
+        self.collected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Stores the changes of an entry together with its encoded [`Applied`] (R4). With `may_collect`, they stay in memory if
+    /// there is room. Otherwise they are written now, after all earlier ones. Only one thread at a time may call this.
+    pub(super) fn store(&self, changes: &Changes, applied: &[u8], may_collect: bool) -> Result<(), StateError> {
+        let all = changes.iter().chain([(keys::APPLIED.as_slice(), Some(applied))]);
+        let size =
+            Size { records: changes.iter().len() + 1, bytes: changes.bytes() + keys::APPLIED.len() + applied.len() };
+        let mut collected = self.collected();
+        self.refuse_after_failure()?;
+        if may_collect && collected.has_room_for(size) {
+            all.for_each(|change| collected.add(change));
+            return Ok(());
+        }
+        self.write_and_clear(&mut collected)?;
+        // New views need the lock, and should not wait for this write.
+        drop(collected);
+        self.write(all, size)
+    }
+
+    pub(super) fn write_collected(&self) -> Result<(), StateError> {
+        self.write_and_clear(&mut self.collected())
+    }
+
+    fn write_and_clear(&self, collected: &mut Collected) -> Result<(), StateError> {
+        if collected.size().records > 0 {
+            self.refuse_after_failure()?;
+            self.write(collected.sorted(), collected.size())?;
+            collected.clear();
+        }
+        Ok(())
+    }
+
+    /// R22: after a failed write, nothing is stored or retried.
+    fn refuse_after_failure(&self) -> Result<(), StateError> {
+        self.failed_write.get().map_or(Ok(()), |reason| Err(StateError::rocks("write", &self.path)(reason)))
+    }
+
+    fn write<'c>(&self, changes: impl Iterator<Item = Change<'c>>, size: Size) -> Result<(), StateError> {
+        let mut batch = WriteBatch::with_capacity_bytes(size.bytes + size.records * RECORD_BYTES_MORE);
+        let mut whole = Vec::new();
+        for (key, value) in changes {
+            keys::write_state(&mut whole, self.group, key);
+            match value {
+                Some(value) => batch.put(&whole, value),
+                None => batch.delete(&whole),
+            }
+        }
         let mut options = WriteOptions::default();
         options.disable_wal(true);
-        self.rocks().write_opt(batch, &options).map_err(StateError::rocks("write", &self.path))
+        let written = self.rocks().write_opt(batch, &options);
+        let written = written.map_err(|error| self.failed_write.get_or_init(|| error.into_string()));
+        written.map_err(StateError::rocks("write", &self.path))
     }
 
     pub(crate) fn flush(&self) -> Result<(), StateError> {
@@ -193,16 +166,12 @@ impl StateDb {
         error.to_string()
     }
 
-    pub(crate) fn applied(&self, group: GroupId) -> Result<Applied, StateError> {
-        read_applied(self.rocks(), group, &self.path)
+    pub(crate) fn applied(&self) -> Result<Applied, StateError> {
+        read_applied(self.rocks(), self.group, &self.path)
     }
 
-    pub(crate) fn applied_in(
-        &self,
-        snapshot: &SnapshotWithThreadMode<'_, DB>,
-        group: GroupId,
-    ) -> Result<Applied, StateError> {
-        let read = snapshot.get(keys::applied(group));
+    pub(crate) fn applied_in(&self, snapshot: &SnapshotWithThreadMode<'_, DB>) -> Result<Applied, StateError> {
+        let read = snapshot.get(keys::applied(self.group));
         let bytes = read.inspect_err(|error| drop(self.unreadable(error)));
         let bytes = bytes.map_err(StateError::rocks("read", &self.path))?;
         Ok(bytes.map(|bytes| codec::decode(&bytes)).transpose()?.unwrap_or_default())
@@ -211,10 +180,12 @@ impl StateDb {
 
 impl Drop for StateDb {
     fn drop(&mut self) {
+        let is_doomed = self.doomed.load(Ordering::Acquire);
+        if !is_doomed && let Err(error) = self.write_collected() {
+            tracing::warn!(%error, "the next start applies the last entries again, from the log");
+        }
         drop(self.rocks.take());
-        if self.doomed.load(Ordering::Acquire)
-            && let Err(error) = fs::remove_dir_all(&self.path)
-        {
+        if is_doomed && let Err(error) = fs::remove_dir_all(&self.path) {
             tracing::warn!(%error, path = %self.path.display(), "a former state stays until the next start");
         }
     }
@@ -290,6 +261,9 @@ pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<Stat
     let fatal = options.fatal.clone();
     Ok(StateDb {
         rocks: Some(rocks),
+        collected: Mutex::default(),
+        failed_write: OnceLock::new(),
+        group: options.group,
         path,
         current,
         fatal,
@@ -322,4 +296,80 @@ fn rocks_options(state: &StateOptions) -> Options {
     options.set_paranoid_checks(true);
     quiet_options(&mut options);
     options
+}
+
+#[cfg(test)]
+mod tests {
+    use quorla_ledger::defect::Defect;
+
+    use super::*;
+
+    const GROUP: GroupId = GroupId(0);
+
+    /// Stores an entry that sets the records `a` and `key`, and the applied id, to `number`.
+    fn store(database: &StateDb, key: &[u8], number: u8, may_collect: bool) {
+        let changes = Changes::from_iter([(b"a".as_slice(), Some([number])), (key, Some([number]))]);
+        database.store(&changes, &[number], may_collect).unwrap();
+    }
+
+    /// What RocksDB has of the applied id and the records `a`, `b` and `c`; 0 for none.
+    fn written(database: &StateDb) -> [u8; 4] {
+        let read = |key: &[u8; 1]| database.rocks().get(keys::state(GROUP, key)).unwrap();
+        [&keys::APPLIED, b"a", b"b", b"c"].map(|key| read(key).map_or(0, |value| value[0]))
+    }
+
+    fn open_in(root: &Path) -> StateDb {
+        open_current(&StateOptions::alone(root, GROUP, Defect::default())).unwrap()
+    }
+
+    #[test]
+    fn collected_entries_are_written_on_request() {
+        let root = tempfile::tempdir().unwrap();
+        let database = open_in(root.path());
+        store(&database, b"b", 1, true);
+        store(&database, b"c", 2, true);
+        assert_eq!(written(&database), [0; 4]);
+        database.write_collected().unwrap();
+        assert_eq!(written(&database), [2, 2, 1, 2]);
+    }
+
+    #[test]
+    fn collected_entries_are_written_before_one_that_is_not_collected() {
+        let root = tempfile::tempdir().unwrap();
+        let database = open_in(root.path());
+        store(&database, b"b", 1, true);
+        store(&database, b"c", 2, false);
+        assert_eq!(written(&database), [2, 2, 1, 2]);
+    }
+
+    #[test]
+    fn collected_entries_are_written_when_the_database_is_closed() {
+        let root = tempfile::tempdir().unwrap();
+        store(&open_in(root.path()), b"b", 1, true);
+        assert_eq!(written(&open_in(root.path())), [1, 1, 1, 0]);
+    }
+
+    #[test]
+    fn nothing_is_stored_after_a_failed_write() {
+        let root = tempfile::tempdir().unwrap();
+        let mut database = open_in(root.path());
+        store(&database, b"b", 1, true);
+        let read_only = DB::open_for_read_only(&Options::default(), database.path(), false).unwrap();
+        let writable = database.rocks.replace(read_only);
+        let failure = database.write_collected().unwrap_err().to_string();
+        database.rocks = writable;
+
+        assert_eq!(database.store(&Changes::default(), &[2], true).unwrap_err().to_string(), failure);
+        assert_eq!(database.write_collected().unwrap_err().to_string(), failure);
+        assert_eq!(written(&database), [0; 4]);
+    }
+
+    #[test]
+    fn an_entry_that_finds_no_room_is_written_at_once() {
+        let root = tempfile::tempdir().unwrap();
+        let database = open_in(root.path());
+        store(&database, b"b", 1, true);
+        database.store(&Changes::from_iter([(b"c", Some(vec![2; WRITE_BUFFER_BYTES]))]), &[2], true).unwrap();
+        assert_eq!(written(&database), [2, 1, 1, 2]);
+    }
 }

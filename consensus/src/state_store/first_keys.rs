@@ -54,7 +54,7 @@ impl FirstKeys {
         }
     }
 
-    /// Notes the changes of an entry, before they are written.
+    /// Notes the changes of an entry, before they are stored.
     pub(super) fn note(&self, index: u64, changes: &Changes) {
         let mut bounds = self.lock();
         bounds.index = index;

@@ -27,7 +27,7 @@ struct Unchecked<'a> {
 
 /// The hot state of a database that is not written meanwhile. Blocks.
 pub(super) fn rebuild(options: &StateOptions, database: Arc<StateDb>) -> Result<Hot, StateError> {
-    let applied = database.applied(options.group)?;
+    let applied = database.applied()?;
     let ledger = std::thread::scope(|scope| {
         let checking = std::thread::Builder::new().spawn_scoped(scope, || checksums::verify(database.rocks()));
         let checking = checking.map_err(StateError::io("check", database.path()))?;

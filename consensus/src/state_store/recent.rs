@@ -20,7 +20,7 @@ pub(super) struct Recent {
 }
 
 impl Recent {
-    /// One more entry was written. Gives what has no place any more, to be let go where nobody waits for it.
+    /// One more entry was stored. Gives what has no place any more, to be let go where nobody waits for it.
     #[must_use]
     pub(super) fn push(&mut self, index: u64, changes: Changes) -> Self {
         if changes.bytes() > BYTES_MAX {
@@ -33,7 +33,7 @@ impl Recent {
         former
     }
 
-    /// The same, where it ends at this index: what is written is ahead of it for a moment.
+    /// The same, where it ends at this index: what is stored is ahead of it for a moment.
     pub(super) fn up_to(&self, index: u64) -> Self {
         if self.index == index { self.clone() } else { Self::default() }
     }

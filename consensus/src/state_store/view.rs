@@ -66,7 +66,13 @@ impl Newest {
         Ok(view.insert(View { recent, ..made }).clone())
     }
 
-    /// An entry was written that changed this: to be called before anybody hears of it.
+    /// Whether a view was requested during the last [`UNSEEN_MAX`] entries. Also true for the first ones.
+    pub(super) fn has_readers(&self) -> bool {
+        let last = self.lock();
+        last.view.is_some() || last.unseen <= UNSEEN_MAX
+    }
+
+    /// Records the changes of a stored entry. Call it before its index is published.
     pub(super) fn outdate(&self, index: u64, changes: Changes) {
         let mut last = self.lock();
         let view = last.view.take();
@@ -94,7 +100,7 @@ impl Newest {
 impl View {
     pub(crate) fn new(database: Arc<StateDb>, group: GroupId) -> Result<Self, ViewError> {
         let snapshot = Arc::new(OwnedSnapshot::new(database));
-        let applied = snapshot.database().applied_in(snapshot.snapshot(), group).map_err(ViewError::new)?;
+        let applied = snapshot.database().applied_in(snapshot.snapshot()).map_err(ViewError::new)?;
         let applied_index = applied.log_id.map_or(0, |log_id| log_id.index);
         Ok(Self { snapshot, group, applied_index, recent: Recent::default() })
     }

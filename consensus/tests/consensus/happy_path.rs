@@ -46,6 +46,21 @@ async fn three_nodes_agree_whoever_is_asked() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_view_has_all_entries_that_were_applied_without_readers() {
+    let cluster = Cluster::of(1, fast()).await;
+    let mut number = 0;
+    for unread in [1, 9, 10, 11, 40] {
+        for _ in 0..unread {
+            cluster.do_at(0, commands::register(number)).await;
+            number += 1;
+        }
+        let view = cluster.node(0).consensus.read(ReadLevel::Linearizable).await.unwrap();
+        assert_eq!(view.first_records(Table::Nodes, usize::MAX).unwrap().len(), usize::try_from(number).unwrap());
+    }
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_of_one_call_get_their_replies_in_order() {
     let cluster = Cluster::of(3, fast()).await;
     let commands = vec![commands::register(1), commands::noise(40), commands::register(2)];

@@ -1,4 +1,4 @@
-//! The records that apply reads: those in the database, as the previous entry left them.
+//! The records that apply reads: first the collected changes, then the database.
 
 use std::cell::RefCell;
 use std::ops::ControlFlow;
@@ -7,6 +7,7 @@ use quorla_ledger::Records;
 use quorla_ledger::tables::Key;
 use rocksdb::{DB, Direction};
 
+use super::collected::Collected;
 use super::newest_requests::NewestRequests;
 use super::walk::{Span, walk};
 use crate::keys::{self, GroupId};
@@ -16,16 +17,22 @@ use crate::keys::{self, GroupId};
 const WALKED_KEYS_MIN: usize = 64;
 
 /// See the module. A failed read is kept, because the ledger can't be told.
-pub(super) struct WrittenRecords<'a> {
+pub(super) struct StoredRecords<'a> {
     rocks: &'a DB,
+    collected: &'a Collected,
     group: GroupId,
     newest_requests: &'a NewestRequests,
     failed: RefCell<Option<String>>,
 }
 
-impl<'a> WrittenRecords<'a> {
-    pub(super) const fn new(rocks: &'a DB, group: GroupId, newest_requests: &'a NewestRequests) -> Self {
-        Self { rocks, group, newest_requests, failed: RefCell::new(None) }
+impl<'a> StoredRecords<'a> {
+    pub(super) const fn new(
+        rocks: &'a DB,
+        collected: &'a Collected,
+        group: GroupId,
+        newest_requests: &'a NewestRequests,
+    ) -> Self {
+        Self { rocks, collected, group, newest_requests, failed: RefCell::new(None) }
     }
 
     /// What RocksDB said, if a read has failed.
@@ -59,10 +66,13 @@ impl<'a> WrittenRecords<'a> {
     }
 }
 
-impl Records for WrittenRecords<'_> {
+impl Records for StoredRecords<'_> {
     fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
         if !self.newest_requests.may_have(key) {
             return None;
+        }
+        if let Some(changed) = self.collected.find(key) {
+            return changed.map(<[u8]>::to_vec);
         }
         self.unless_failed(self.rocks.get(keys::state(self.group, key)))?
     }
@@ -71,6 +81,11 @@ impl Records for WrittenRecords<'_> {
         let mut values = self.read_adjacent(keys);
         let others = self.rocks.multi_get(keys[values.len()..].iter().map(|key| keys::state(self.group, key)));
         values.extend(others.into_iter().map(|value| self.unless_failed(value)?));
+        for (key, value) in keys.iter().zip(&mut values) {
+            if let Some(changed) = self.collected.find(key) {
+                *value = changed.map(<[u8]>::to_vec);
+            }
+        }
         values
     }
 }
@@ -88,7 +103,11 @@ mod tests {
         let stored = (10..=250).filter(|number| *number != 200);
         stored.for_each(|number| rocks.put(keys::state(group, &key(number)), [number]).unwrap());
         let newest = NewestRequests::default();
-        let records = WrittenRecords::new(&rocks, group, &newest);
+        let mut collected = Collected::default();
+        let changed = [(15, Some(b"newer".as_slice())), (16, None), (200, Some(b"new"))];
+        changed.iter().for_each(|(number, value)| collected.add((&key(*number), *value)));
+        let records = StoredRecords::new(&rocks, &collected, group, &newest);
+        changed.iter().for_each(|(number, value)| assert_eq!(records.read(&key(*number)).as_deref(), *value));
         let check = |numbers: &mut dyn Iterator<Item = u8>, walked: usize| {
             let keys: Vec<_> = numbers.map(key).collect();
             assert_eq!(records.read_many(&keys), keys.iter().map(|key| records.read(key)).collect::<Vec<_>>());

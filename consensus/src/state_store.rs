@@ -137,7 +137,7 @@ impl StateStore {
     pub fn view(&self) -> Result<View, ViewError> {
         self.shared.newest.view(|| {
             let database = self.shared.written_database().map_err(ViewError::new)?;
-            View::new(database, self.shared.options.group)
+            View::new(database)
         })
     }
 

@@ -19,7 +19,7 @@ use crate::{
 const REPLACED_BYTES_MAX: usize = 64 << 10;
 
 /// A key, and its new value. Without a value, the record is deleted.
-type Change<'c> = (&'c [u8], Option<&'c [u8]>);
+pub type Change<'c> = (&'c [u8], Option<&'c [u8]>);
 
 /// Records to put or to delete. Only the last change of each key counts.
 #[derive(Debug, Default)]

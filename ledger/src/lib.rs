@@ -47,7 +47,7 @@ mod worker;
 
 pub use apply::check::check_stateless;
 pub use batch::{Batch, BatchBuilder, BatchError};
-pub use changes::Changes;
+pub use changes::{Change, Changes};
 pub use command::Command;
 pub use defect::Defect;
 pub use event::Event;

@@ -48,7 +48,7 @@ impl Shared {
         failpoints::check("state.applied", &self.options.directory)
             .map_err(|error| self.options.fatal.state("apply an entry to", error))?;
         if done.wants_content_hash {
-            self.content_hash.mark(database, self.options.group, index);
+            self.content_hash.mark(database, index);
         }
         self.tell_applied(index, done.changes);
         metrics::entry_applied(since.elapsed());

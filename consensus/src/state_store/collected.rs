@@ -6,14 +6,12 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
+use quorla_ledger::Change;
 
 /// The limit for keys, values and their index. Replaced values count, too. While they are written, the batch is a second copy.
 const BYTES_MAX: usize = 3 << 20;
 /// What the index takes for each record.
 const INDEX_BYTES: usize = size_of::<Record>() + size_of::<u32>();
-
-/// A key, and its new value. Without a value, the record is deleted.
-pub(super) type Change<'c> = (&'c [u8], Option<&'c [u8]>);
 
 /// How much a set of changes holds.
 #[derive(Clone, Copy)]
@@ -23,7 +21,8 @@ pub(super) struct Size {
     pub(super) bytes: usize,
 }
 
-/// Records to put or to delete. Only the last change of each key counts.
+/// Records to put or to delete. Only the last change of each key counts. With the B-tree of [`quorla_ledger::Changes`] instead
+/// of a hash index, submits were 1 to 3 % slower.
 #[derive(Default)]
 pub(super) struct Collected {
     /// Each key, followed by its value.
@@ -93,7 +92,7 @@ impl Collected {
         Some(record_at(position).value(&self.bytes))
     }
 
-    /// All changes, in key order.
+    /// All changes, in key order. It sorts a copy, so that [`Self::find`] still works if their write fails.
     pub(super) fn sorted(&self) -> impl Iterator<Item = Change<'_>> {
         let bytes = self.bytes.as_slice();
         let mut records = self.records.clone();

@@ -51,8 +51,8 @@ impl Hashing {
     }
 
     /// Takes the snapshot now and hashes it beside everything else.
-    pub(super) fn mark(&self, database: Arc<StateDb>, group: GroupId, index: u64) {
-        let view = match View::new(database, group) {
+    pub(super) fn mark(&self, database: Arc<StateDb>, index: u64) {
+        let view = match View::new(database) {
             Ok(view) => view,
             Err(error) => return tracing::warn!(%error, index, "the content is not hashed"),
         };

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
-use quorla_ledger::Changes;
+use quorla_ledger::{Change, Changes};
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
-use super::collected::{Change, Collected, Size};
+use super::collected::{Collected, Size};
 use super::first_keys::FirstKeys;
 use super::{StateError, StateOptions};
 use crate::codec;
@@ -72,7 +72,7 @@ pub(crate) struct StateDb {
     collected: Mutex<Collected>,
     /// What RocksDB said when a write failed.
     failed_write: OnceLock<String>,
-    group: GroupId,
+    pub(super) group: GroupId,
     path: PathBuf,
     current: CurrentState,
     fatal: FatalSignal,

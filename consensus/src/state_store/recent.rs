@@ -1,16 +1,16 @@
-//! What the last entries changed, in memory: most who look at the tables look for just that.
+//! The changes of the last few entries, kept in memory. Most reads ask for a record that has just changed.
 
 use std::sync::Arc;
 
 use quorla_ledger::Changes;
 
-/// Entries whose changes are kept: those that are applied while who was woken by one of them comes to look.
+/// How many entries are kept. A few more may be applied between the entry that wakes a reader and its read.
 const ENTRIES: usize = 4;
-/// An entry that changed more bytes is not kept: memory that is let go at once is still in the processor's cache when the next
-/// entry needs some.
+/// An entry that changed more bytes is not kept. If its memory is freed at once, the next entry reuses it while it is still in the
+/// processor's cache.
 const BYTES_MAX: usize = 64 << 10;
 
-/// The changes of entries that follow each other. Clones share them.
+/// The changes of consecutive entries. Clones share them.
 #[derive(Clone, Default)]
 pub(super) struct Recent {
     /// The index of the newest one.
@@ -20,7 +20,7 @@ pub(super) struct Recent {
 }
 
 impl Recent {
-    /// One more entry was stored. Gives what has no place any more, to be let go where nobody waits for it.
+    /// Adds the changes of the next entry. Returns the changes that this removes, so that the caller can free them outside its lock.
     #[must_use]
     pub(super) fn push(&mut self, index: u64, changes: Changes) -> Self {
         if changes.bytes() > BYTES_MAX {
@@ -33,12 +33,13 @@ impl Recent {
         former
     }
 
-    /// The same, where it ends at this index: what is stored is ahead of it for a moment.
+    /// A copy for a view at `index`. It is empty if the newest entry has another index, which happens between storing an entry and
+    /// [`Self::push`].
     pub(super) fn up_to(&self, index: u64) -> Self {
         if self.index == index { self.clone() } else { Self::default() }
     }
 
-    /// What was written last under this key, where one of these entries did: a value, or that there is none any more.
+    /// `None` if none of these entries changed the key, and `Some(None)` if its record is deleted.
     pub(super) fn find(&self, key: &[u8]) -> Option<Option<&[u8]>> {
         self.entries.iter().flatten().find_map(|changes| changes.find(key))
     }

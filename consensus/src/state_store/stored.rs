@@ -81,6 +81,7 @@ impl Records for StoredRecords<'_> {
         let mut values = self.read_adjacent(keys);
         let others = self.rocks.multi_get(keys[values.len()..].iter().map(|key| keys::state(self.group, key)));
         values.extend(others.into_iter().map(|value| self.unless_failed(value)?));
+        // Only retention calls this. Its records are old and rarely collected, so reading RocksDB first wastes little.
         for (key, value) in keys.iter().zip(&mut values) {
             if let Some(changed) = self.collected.find(key) {
                 *value = changed.map(<[u8]>::to_vec);

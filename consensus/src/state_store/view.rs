@@ -12,7 +12,7 @@ use super::StateDb;
 use super::owned_snapshot::OwnedSnapshot;
 use super::recent::Recent;
 use super::walk::{self, Span};
-use crate::keys::{self, GroupId};
+use crate::keys;
 
 /// A key and its value.
 type Record = (Vec<u8>, Vec<u8>);
@@ -34,7 +34,6 @@ impl ViewError {
 #[derive(Clone)]
 pub struct View {
     snapshot: Arc<OwnedSnapshot>,
-    group: GroupId,
     applied_index: u64,
     recent: Recent,
 }
@@ -98,11 +97,11 @@ impl Newest {
 }
 
 impl View {
-    pub(crate) fn new(database: Arc<StateDb>, group: GroupId) -> Result<Self, ViewError> {
+    pub(crate) fn new(database: Arc<StateDb>) -> Result<Self, ViewError> {
         let snapshot = Arc::new(OwnedSnapshot::new(database));
         let applied = snapshot.database().applied_in(snapshot.snapshot()).map_err(ViewError::new)?;
         let applied_index = applied.log_id.map_or(0, |log_id| log_id.index);
-        Ok(Self { snapshot, group, applied_index, recent: Recent::default() })
+        Ok(Self { snapshot, applied_index, recent: Recent::default() })
     }
 
     /// The index that this view is of.
@@ -118,7 +117,8 @@ impl View {
         if let Some(changed) = self.recent.find(key) {
             return Ok(changed.map(<[u8]>::to_vec));
         }
-        self.snapshot.snapshot().get(keys::state(self.group, key)).map_err(|error| self.unreadable(&error))
+        let key = keys::state(self.snapshot.database().group, key);
+        self.snapshot.snapshot().get(key).map_err(|error| self.unreadable(&error))
     }
 
     /// Visits the records whose key begins with `prefix`, in key order, until told to stop.
@@ -215,7 +215,7 @@ impl View {
         direction: Direction,
         visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ViewError> {
-        let Some(options) = span.options(self.group) else { return Ok(()) };
+        let Some(options) = span.options(self.snapshot.database().group) else { return Ok(()) };
         let records = self.snapshot.snapshot().raw_iterator_opt(options);
         walk::walk(records, direction, visit).map_err(|error| self.unreadable(&error))
     }

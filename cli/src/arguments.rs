@@ -72,7 +72,7 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Run a temporary cluster on this machine until Ctrl-C
+    /// Run a cluster on this machine until Ctrl-C
     Dev(Dev),
     /// Submit, watch and manage jobs
     #[command(subcommand)]

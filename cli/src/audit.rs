@@ -7,6 +7,7 @@ use quorla_node::{Broken, Verification};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::number::between;
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 
@@ -53,7 +54,7 @@ pub(crate) struct List {
     #[arg(long, value_name = "TEXT")]
     target: Option<String>,
     /// Show at most this many rows
-    #[arg(long, default_value_t = 50, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 50, value_name = "N", value_parser = between(1, u32::MAX))]
     limit: u32,
     /// Show all rows
     #[arg(long, conflicts_with = "limit")]

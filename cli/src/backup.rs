@@ -28,7 +28,7 @@ pub(crate) enum BackupCommand {
         after_help = "Examples:\n  quorla backup list /mnt/backup\n  quorla backup list s3://backups/quorla -o json"
     )]
     List(Place),
-    /// Read a whole backup, and report damage
+    /// Read all of the newest backup, or of the one that --backup names, and report damage
     #[command(
         after_help = "Examples:\n  quorla backup verify /mnt/backup --key backup.key\n  quorla backup verify /mnt/backup --backup NAME"
     )]

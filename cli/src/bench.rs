@@ -28,6 +28,7 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::figures::Figures;
 use crate::local::{Cluster, Settings};
+use crate::number::between;
 use crate::output::Output;
 use crate::stop::Stop;
 use crate::temporary_cluster;
@@ -139,7 +140,7 @@ pub(crate) enum BenchCommand {
 #[derive(Debug, Args)]
 struct Place {
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
+    #[arg(long, default_value_t = 3, value_parser = between::<u8>(1, 7))]
     nodes: u8,
     /// Directory for the data and logs of the cluster [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
@@ -159,7 +160,7 @@ pub(crate) struct Process {
     #[command(flatten)]
     place: Place,
     /// Number of jobs, submitted in batches as fast as they are accepted
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=500_000))]
+    #[arg(long, default_value_t = 10_000, value_parser = between::<u32>(1, 500_000))]
     #[arg(conflicts_with_all = ["in_flight", "rate"])]
     jobs: u32,
     #[command(flatten)]
@@ -171,13 +172,13 @@ pub(crate) struct Keys {
     #[command(flatten)]
     place: Place,
     /// Number of calls
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10..=10_000_000))]
+    #[arg(long, default_value_t = 100_000, value_parser = between::<u32>(10, 10_000_000))]
     calls: u32,
     /// Number of keys
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    #[arg(long, default_value_t = 10_000, value_parser = between::<u32>(1, 1_000_000))]
     keys: u32,
     /// Number of calls at once
-    #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=4096))]
+    #[arg(long, value_name = "N", default_value_t = 64, value_parser = between::<u32>(1, 4096))]
     in_flight: u32,
 }
 
@@ -186,7 +187,7 @@ pub(crate) struct Chain {
     #[command(flatten)]
     place: Place,
     /// Number of steps
-    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=2_000))]
+    #[arg(long, default_value_t = 1_000, value_parser = between::<u32>(2, 2_000))]
     steps: u32,
 }
 
@@ -195,13 +196,13 @@ pub(crate) struct Array {
     #[command(flatten)]
     place: Place,
     /// Number of tasks
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    #[arg(long, default_value_t = 100_000, value_parser = between::<u32>(1, 1_000_000))]
     tasks: u32,
     /// How many times to kill and restart the leader meanwhile
-    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=100))]
+    #[arg(long, default_value_t = 0, value_parser = between::<u32>(0, 100))]
     kills: u32,
     /// Slots of each node; with few slots, nodes spend most of the time waiting for the next short task
-    #[arg(long, default_value_t = 32, value_parser = clap::value_parser!(u32).range(1..=160))]
+    #[arg(long, default_value_t = 32, value_parser = between::<u32>(1, 160))]
     slots: u32,
 }
 
@@ -210,10 +211,10 @@ pub(crate) struct Failover {
     #[command(flatten)]
     place: Place,
     /// How many times to kill and restart the leader
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    #[arg(long, default_value_t = 5, value_parser = between::<u32>(1, 1000))]
     kills: u32,
     /// Submits per second
-    #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(long, default_value_t = 200, value_parser = between::<u32>(1, 100_000))]
     rate: u32,
 }
 
@@ -222,10 +223,10 @@ pub(crate) struct Idle {
     #[command(flatten)]
     place: Place,
     /// Number of additional nodes, which run jobs but do not hold the ledger
-    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=200))]
+    #[arg(long, default_value_t = 0, value_parser = between::<u8>(0, 200))]
     workers: u8,
     /// Seconds to measure, after the idle minute
-    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=3600))]
+    #[arg(long, default_value_t = 30, value_parser = between::<u32>(1, 3600))]
     seconds: u32,
 }
 
@@ -234,13 +235,13 @@ pub(crate) struct Schedules {
     #[command(flatten)]
     place: Place,
     /// Number of schedules that are not due
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(100..=200_000))]
+    #[arg(long, default_value_t = 100_000, value_parser = between::<u32>(100, 200_000))]
     idle: u32,
     /// Number of schedules that are due in the same second
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=50_000))]
+    #[arg(long, default_value_t = 10_000, value_parser = between::<u32>(1, 50_000))]
     due: u32,
     /// Seconds to measure the idle nodes, after a pause of the same length
-    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=3600))]
+    #[arg(long, default_value_t = 30, value_parser = between::<u32>(1, 3600))]
     seconds: u32,
 }
 

@@ -6,6 +6,7 @@ use crate::drill::{Harm, Load, Target, hurt_leader};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{Cluster, Settings};
+use crate::number::between;
 use crate::output::Output;
 use crate::stop::Stop;
 use crate::temporary_cluster;
@@ -16,7 +17,7 @@ pub(crate) struct Demo {
     #[command(flatten)]
     drill: Load,
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=7))]
+    #[arg(long, default_value_t = 3, value_parser = between::<u8>(3, 7))]
     nodes: u8,
 }
 

@@ -9,8 +9,9 @@ use tokio::signal::unix::{Signal, SignalKind};
 use crate::configured::assignment;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::local::{Cluster, Control, ControlledNode, NodeEnd, NodeProcess, Ready, Settings};
+use crate::local::{Cluster, Control, ControlledNode, NodeEnd, NodeProcess, Ready, Settings, was_founded};
 use crate::login::write_private;
+use crate::number::between;
 use crate::output::Output;
 use crate::session::Session;
 use crate::starting::Starting;
@@ -26,9 +27,9 @@ use crate::token::terms_of;
 )]
 pub(crate) struct Dev {
     /// Number of nodes
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
+    #[arg(long, default_value_t = 1, value_parser = between::<u8>(1, 7))]
     nodes: u8,
-    /// Directory for the cluster, which stays after the end [default: a temporary directory]
+    /// Store the cluster in this directory, or continue the one that is already there [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
     data_dir: Option<PathBuf>,
     /// Slots of each node; a job uses one by default
@@ -67,6 +68,10 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
     let starting = Starting::begin()?;
     refuse_second()?;
     let (mut stop, restart) = (Stop::or_hangup()?, listen(SignalKind::user_defined1())?);
+    // If the directory can't be read, the start reports that.
+    if let Some(directory) = arguments.data_dir.as_ref().filter(|directory| was_founded(directory).unwrap_or(false)) {
+        output.say(format!("starting the existing cluster in {}, with its jobs", directory.display()));
+    }
     let settings = Settings {
         nodes: usize::from(arguments.nodes),
         directory: arguments.data_dir.clone(),

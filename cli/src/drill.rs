@@ -35,6 +35,7 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::figures::Figures;
 use crate::local::{Cluster, Settings};
+use crate::number::between;
 use crate::output::Output;
 use crate::session::Session;
 use crate::stop::Stop;
@@ -105,8 +106,8 @@ pub(crate) enum DrillCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct Load {
-    /// Number of files on this machine to hash, one job each
-    #[arg(long, default_value_t = 1_200, value_parser = clap::value_parser!(u32).range(1_000..=50_000))]
+    /// Number of files on this machine to hash, one job each: 1000 to 50000
+    #[arg(long, default_value_t = 1_200, value_parser = between::<u32>(1_000, 50_000))]
     files: u32,
 }
 

@@ -41,6 +41,7 @@ mod login;
 mod mcp;
 mod meant;
 mod node;
+mod number;
 mod output;
 mod profile;
 mod queue;

@@ -18,6 +18,7 @@ pub(crate) mod usage;
 pub use cluster::{Cluster, NodeEnd};
 pub use control::{Control, ControlledNode};
 pub use identities::credentials;
+pub(crate) use identities::was_founded;
 pub use parent::die_with_parent;
 pub use process::{CUT_OFF, NodeProcess};
 pub use ready::Ready;

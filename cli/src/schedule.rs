@@ -5,6 +5,7 @@ use quorla_client::limits::DUE_TIMES_MAX;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::number::between;
 use crate::output::{Document, Output, Table, date_in_utc, json, span};
 use crate::session::Session;
 
@@ -24,7 +25,7 @@ pub(crate) struct Next {
     #[arg(value_name = "DEFINITION")]
     name: String,
     /// Number of due times
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=i64::from(DUE_TIMES_MAX)))]
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = between::<u32>(1, DUE_TIMES_MAX))]
     count: u32,
 }
 

@@ -4,6 +4,7 @@
 //! `quorla dev` holds a file lock until commands can find the cluster. The kernel releases it if the process is killed.
 
 use std::fs::{File, TryLockError, create_dir_all};
+use std::io::ErrorKind;
 use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
@@ -24,8 +25,13 @@ impl Starting {
     pub(crate) fn begin() -> Result<Self, Fault> {
         let directory = state_directory();
         create_dir_all(&directory).map_err(|error| {
-            Fault::other(format!("create the directory {}", directory.display()), error)
-                .hint("Profiles are stored there. To choose another place, set XDG_STATE_HOME.")
+            let hint = match error.kind() {
+                ErrorKind::AlreadyExists => {
+                    "A file has that name. Move it, or set XDG_STATE_HOME to store profiles elsewhere."
+                }
+                _ => "Profiles are stored there. To choose another place, set XDG_STATE_HOME.",
+            };
+            Fault::other(format!("create the directory {}", directory.display()), error).hint(hint)
         })?;
         let path = directory.join(LOCK);
         let locked = File::create(&path).and_then(|file| {

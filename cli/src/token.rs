@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::{bytes, span_ms};
+use crate::number::between;
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 
@@ -56,7 +57,7 @@ pub(crate) struct Create {
     #[arg(long = "name-prefix", value_name = "TEXT")]
     name_prefixes: Vec<String>,
     /// Let it have at most this many jobs and tasks that have not ended
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "N", value_parser = between(1, u64::MAX))]
     live_jobs_max: Option<u64>,
     /// Let those jobs take at most this much of the ledger, such as 64MiB
     #[arg(long, value_name = "SIZE", value_parser = bytes)]

@@ -94,7 +94,20 @@ async fn dev_names_the_directory_that_it_cannot_create() {
     let said = String::from_utf8_lossy(&refused.stderr);
     assert_eq!(refused.status.code(), Some(1), "{said}");
     assert!(said.contains(&format!("create the directory {}: ", directory.display())), "{said}");
-    assert!(said.contains("XDG_STATE_HOME"), "{said}");
+    assert!(said.contains("A file has that name") && said.contains("XDG_STATE_HOME"), "{said}");
+}
+
+#[tokio::test]
+async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
+    let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    for has_cluster in [false, true] {
+        let mut dev = quorla(&["dev", "--data-dir", data.path().to_str().unwrap()], state.path()).spawn().unwrap();
+        until(&mut BufReader::new(dev.stdout.as_mut().unwrap()).lines(), "Ctrl-C stops it").await;
+        send_signal(dev.id().unwrap(), Signal::INT);
+
+        let said = String::from_utf8(dev.wait_with_output().await.unwrap().stderr).unwrap();
+        assert_eq!(said.starts_with("starting the existing cluster in "), has_cluster, "{said}");
+    }
 }
 
 #[tokio::test]

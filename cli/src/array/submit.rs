@@ -11,6 +11,7 @@ use super::{counted, items, wait};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::{AfterFlags, RequestFlags, advice};
+use crate::number::between;
 use crate::output::{Document, Output, Table, printed};
 use crate::session::Session;
 
@@ -41,7 +42,7 @@ pub(crate) struct Submit {
     #[arg(short = '0', long, requires = "from_file")]
     null: bool,
     /// Maximum number of tasks that run at the same time [default: as many as the nodes have room for]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", value_parser = between(1, u32::MAX))]
     max_running: Option<u32>,
     /// Wait until the last task has ended; the exit code (0, 10, 11 or 12) is that of the worst one. Ctrl-C leaves the array
     /// running

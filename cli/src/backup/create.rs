@@ -9,6 +9,7 @@ use quorla_node::clock::SystemClock;
 use super::{Place, fault, summary};
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::number::between;
 use crate::output::{Document, Output, Table, printed, span};
 use crate::session::Session;
 
@@ -24,7 +25,7 @@ pub(crate) struct Create {
     #[command(flatten)]
     place: Place,
     /// Keep this many backups of this cluster, the new one included, and remove older ones
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "COUNT", value_parser = between(1, u32::MAX))]
     keep: Option<u32>,
 }
 

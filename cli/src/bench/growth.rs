@@ -15,6 +15,7 @@ use super::submit::tomorrow;
 use crate::fault::Fault;
 use crate::figures::{Amount, Bound, Figures};
 use crate::local::Cluster;
+use crate::number::between;
 use crate::output::Output;
 
 mod rounds;
@@ -34,7 +35,7 @@ pub(crate) struct Growth {
     #[command(flatten)]
     pub(super) place: Place,
     /// Number of waiting jobs to create, and number of calls to run
-    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(10_000..=1_000_000))]
+    #[arg(long, default_value_t = 1_000_000, value_parser = between::<u32>(10_000, 1_000_000))]
     jobs: u32,
 }
 

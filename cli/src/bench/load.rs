@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::seen::Seen;
 use crate::fault::Fault;
+use crate::number::between;
 
 const WARM_UP: Duration = Duration::from_secs(1);
 const IN_FLIGHT_DEFAULT: u32 = 64;
@@ -23,14 +24,14 @@ const IN_FLIGHT_DEFAULT: u32 = 64;
 #[derive(Clone, Copy, Debug, Args)]
 pub(super) struct Pacing {
     /// Closed loop: this many requests in flight, each replaced by a new one when it is answered [default: 64]
-    #[arg(long, value_name = "N", conflicts_with = "rate", value_parser = clap::value_parser!(u32).range(1..=4096))]
+    #[arg(long, value_name = "N", conflicts_with = "rate", value_parser = between::<u32>(1, 4096))]
     in_flight: Option<u32>,
     /// Open loop: this many requests per second, also while earlier ones are not answered; latency counts from when each was
     /// due
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(long, value_name = "N", value_parser = between::<u32>(1, 100_000))]
     rate: Option<u32>,
     /// Seconds of load, after one second of warm-up
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=3600))]
+    #[arg(long, default_value_t = 10, value_parser = between::<u32>(1, 3600))]
     seconds: u32,
 }
 

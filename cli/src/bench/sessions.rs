@@ -14,6 +14,7 @@ use crate::fault::Fault;
 use crate::figures::{Amount, Bound};
 use crate::latencies::Latencies;
 use crate::local::Cluster;
+use crate::number::between;
 
 const CPU_PERCENT_GOAL: f64 = 50.0;
 const ATTACH_MS_GOAL: f64 = 100.0;
@@ -26,10 +27,10 @@ pub(crate) struct Sessions {
     #[command(flatten)]
     pub(super) place: Place,
     /// Number of sessions that run `top`, each with a viewer
-    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=150))]
+    #[arg(long, default_value_t = 50, value_parser = between::<u32>(1, 150))]
     pub(super) sessions: u32,
     /// Seconds to measure
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    #[arg(long, default_value_t = 20, value_parser = between::<u64>(1, 3600))]
     seconds: u64,
 }
 

@@ -10,6 +10,7 @@ use serde::Serialize;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::{state, took};
+use crate::number::between;
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
 
@@ -23,7 +24,7 @@ pub(crate) struct History {
     #[arg(value_name = "DEFINITION")]
     name: String,
     /// Maximum number of rows, 1 to 100000
-    #[arg(short, long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(short, long, default_value_t = 100, value_parser = between::<u32>(1, 100_000))]
     limit: u32,
 }
 

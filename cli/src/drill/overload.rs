@@ -19,6 +19,7 @@ use super::sample::{Sample, median, quarter};
 use crate::fault::Fault;
 use crate::figures::{Amount, Bound, Figures, per_s};
 use crate::local::{Cluster, Settings};
+use crate::number::between;
 use crate::output::{Output, span};
 use flood::Flood;
 use held::Held;
@@ -43,10 +44,10 @@ const MIB: u64 = 1 << 20;
 #[derive(Debug, Args)]
 pub(crate) struct Overload {
     /// Minutes of overload
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1_440))]
+    #[arg(long, default_value_t = 5, value_parser = between::<u32>(1, 1_440))]
     minutes: u32,
     /// Load, as a multiple of what the cluster can take
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(2..=100))]
+    #[arg(long, default_value_t = 10, value_parser = between::<u32>(2, 100))]
     times: u32,
     /// Directory for the cluster [default: a temporary directory]
     #[arg(long, value_name = "PATH")]

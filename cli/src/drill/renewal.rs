@@ -17,6 +17,7 @@ use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::span_ms;
 use crate::local::{Cluster, Settings};
+use crate::number::between;
 use crate::output::{Output, span};
 use crate::stop::Stop;
 use crate::temporary_cluster;
@@ -31,13 +32,13 @@ const LIFE_MS_MIN: u64 = 60_000;
 #[derive(Debug, Args)]
 pub(crate) struct Renewal {
     /// Minutes of load
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=10_080))]
+    #[arg(long, default_value_t = 10, value_parser = between::<u32>(1, 10_080))]
     minutes: u32,
     /// How long each certificate is valid
     #[arg(long, default_value = "2m", value_parser = life_ms, value_name = "DURATION")]
     life: u64,
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
+    #[arg(long, default_value_t = 3, value_parser = between::<u8>(1, 7))]
     nodes: u8,
 }
 

@@ -16,6 +16,7 @@ use super::sample::Sample;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{Cluster, Settings};
+use crate::number::between;
 use crate::output::{Output, span};
 use crate::stop::Stop;
 use crate::temporary_cluster;
@@ -41,10 +42,10 @@ logs = \"1m\"
 #[derive(Debug, Args)]
 pub(crate) struct Soak {
     /// Minutes of load
-    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(2..=10_080))]
+    #[arg(long, default_value_t = 60, value_parser = between::<u32>(2, 10_080))]
     minutes: u32,
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
+    #[arg(long, default_value_t = 3, value_parser = between::<u8>(1, 7))]
     nodes: u8,
     /// Directory for the cluster [default: a temporary directory]
     #[arg(long, value_name = "PATH")]

@@ -20,6 +20,7 @@ use crate::configured::assignment;
 use crate::fault::Fault;
 use crate::figures::{Amount, Bound, Figures};
 use crate::local::{Cluster, Settings};
+use crate::number::between;
 use crate::output::Output;
 use crate::results::Results;
 use record::Record;
@@ -40,7 +41,7 @@ const PYTHON: &str = "python-1";
 #[derive(Debug, Args)]
 pub(crate) struct Workers {
     /// Number of calls, each a job of its own
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(100..=50_000))]
+    #[arg(long, default_value_t = 10_000, value_parser = between::<u32>(100, 50_000))]
     jobs: u32,
     /// Directory that contains the Python package `quorla`; adds a worker in Python
     #[arg(long, value_name = "PATH")]

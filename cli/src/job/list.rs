@@ -9,6 +9,7 @@ use super::moment::Moment;
 use super::{question, rows, stuck};
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::number::between;
 use crate::output::{Output, printed};
 use crate::session::Session;
 use crate::watch::Watch;
@@ -62,7 +63,7 @@ pub(crate) struct List {
     #[arg(long)]
     oldest: bool,
     /// Maximum number of rows, 1 to 100000
-    #[arg(short, long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(short, long, default_value_t = 100, value_parser = between::<u32>(1, 100_000))]
     limit: u32,
     /// Continue after an earlier page: its value of `next`
     #[arg(long)]

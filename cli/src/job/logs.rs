@@ -15,6 +15,7 @@ use super::printing::{Last, Look, Printer};
 use super::waiting::saying_why;
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::number::between;
 use crate::output::{Document, Output, Table, json};
 use crate::session::Session;
 
@@ -48,7 +49,7 @@ pub(crate) struct Logs {
     #[arg(long, value_enum, default_value_t = Streams::Both)]
     stream: Streams,
     /// Only output of this attempt [default: the latest; with -f also later ones]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", value_parser = between(1, u32::MAX))]
     attempt: Option<u32>,
     /// Print the time in front of each line
     #[arg(short, long)]

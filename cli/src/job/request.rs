@@ -9,6 +9,7 @@ use super::duration::{bytes, cpu_milli, label, memory_bytes, span_ms, variable};
 use super::here;
 use super::limits::LimitFlags;
 use crate::fault::Fault;
+use crate::number::between;
 use crate::output::span;
 
 /// Default of `--backoff-max`.
@@ -68,7 +69,7 @@ pub(super) struct TermFlags {
     #[arg(short, long, default_value = "default")]
     queue: String,
     /// Priority in the queue, from 0 (last) to 100 (first)
-    #[arg(short, long, default_value_t = 50, value_parser = clap::value_parser!(u8).range(0..=100))]
+    #[arg(short, long, default_value_t = 50, value_parser = between::<u8>(0, 100))]
     priority: u8,
     /// Run only where the labels match: zone=a, zone!=a, 'zone in (a, b)', 'gpu exists'; repeatable
     #[arg(long, value_name = "CONDITION")]

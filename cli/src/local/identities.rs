@@ -71,7 +71,7 @@ pub fn credentials(files: &KeyFiles) -> Credentials {
 }
 
 /// Whether any node in this directory has stored data, including data that was set aside.
-fn was_founded(root: &Path) -> Result<bool, Fault> {
+pub(crate) fn was_founded(root: &Path) -> Result<bool, Fault> {
     let entries = |path: &Path| std::fs::read_dir(path).map(|entries| entries.flatten().map(|entry| entry.path()));
     let members =
         entries(root).map_err(|error| Fault::other(format!("look for a cluster in {}", root.display()), error))?;

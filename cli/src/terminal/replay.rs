@@ -14,6 +14,7 @@ use super::local::{self, CTRL_C, DETACH, Input, Local};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::{KEEP_MORE, Which, span_ms};
+use crate::number::between;
 use crate::output::Output;
 use crate::session::Session;
 
@@ -26,13 +27,13 @@ pub(crate) struct Replay {
     #[command(flatten)]
     which: Which,
     /// How many times as fast as it was recorded
-    #[arg(long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1000))]
+    #[arg(long, default_value_t = 1, value_name = "N", value_parser = between::<u32>(1, 1000))]
     speed: u32,
     /// Shorten longer pauses to this time
     #[arg(long, default_value = "2s", value_parser = span_ms, value_name = "DURATION")]
     pause_max: u64,
     /// Play this attempt, if the session was resumed [default: the latest]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", value_parser = between(1, u32::MAX))]
     attempt: Option<u32>,
 }
 

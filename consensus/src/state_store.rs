@@ -74,6 +74,7 @@ pub(crate) struct Shared {
     hot: Mutex<Hot>,
     pub(crate) shelf: Shelf,
     applied: watch::Sender<u64>,
+    viewed: watch::Sender<u64>,
     newest: view::Newest,
     content_hash: content_hash::Hashing,
 }
@@ -116,7 +117,8 @@ impl StateStore {
         shelf.drop_damaged_beyond(hot.applied);
         let applied = watch::Sender::new(hot.applied.map_or(0, |applied| applied.index));
         let (newest, content_hash) = (view::Newest::default(), content_hash::Hashing::default());
-        Ok(Self { shared: Arc::new(Shared { options, hot: Mutex::new(hot), shelf, applied, newest, content_hash }) })
+        let (hot, viewed) = (Mutex::new(hot), watch::Sender::new(0));
+        Ok(Self { shared: Arc::new(Shared { options, hot, shelf, applied, viewed, newest, content_hash }) })
     }
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {
@@ -136,9 +138,15 @@ impl StateStore {
     /// A consistent view of the tables as they are now.
     pub fn view(&self) -> Result<View, ViewError> {
         self.shared.newest.view(|| {
-            let database = self.shared.written_database().map_err(ViewError::new)?;
-            View::new(database)
+            let view = View::new(self.shared.written_database().map_err(ViewError::new)?)?;
+            self.shared.viewed.send_replace(view.applied_index());
+            Ok(view)
         })
+    }
+
+    /// The applied index of the newest view; 0 before the first one.
+    pub fn viewed(&self) -> watch::Receiver<u64> {
+        self.shared.viewed.subscribe()
     }
 
     /// The applied index, as a doorbell.

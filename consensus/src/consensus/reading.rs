@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use tokio::sync::watch;
+
 use super::Consensus;
 use crate::error::{NotLeader, ReadError};
 use crate::rounds::Asked;
@@ -30,6 +32,12 @@ impl Consensus {
     pub async fn read(&self, level: ReadLevel) -> Result<View, ReadError> {
         self.reach(level).await?;
         Ok(self.state().view()?)
+    }
+
+    /// The applied index of the newest view. Each new view makes this replica write its collected changes, so a reader that can
+    /// wait should read when this rises: it then usually shares another reader's view.
+    pub fn viewed(&self) -> watch::Receiver<u64> {
+        self.state().viewed()
     }
 
     /// Returns once the state here is as fresh as asked for.

@@ -1,14 +1,14 @@
 //! What becomes of jobs, measured on the leader: one reader of the event table.
 //!
-//! A node that begins to lead begins with the next event; what happened while nobody led is not counted. Owns nothing but
-//! its place in the table.
+//! A node that begins to lead begins with the next event; what happened while nobody led is not counted, and neither is what
+//! the former leader had not read yet. Owns nothing but its place in the table.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 use quorla_client::JobId;
 use quorla_consensus::{Consensus, ReadLevel};
 use quorla_ledger::Event;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::{
     answer::{
@@ -22,12 +22,18 @@ use crate::{
 const EVENTS_INLINE_MAX: u64 = 256;
 /// Jobs whose queues are looked up while the ledger is held.
 const QUEUES_LOOKED_UP_MAX: usize = 1_024;
+/// How long to wait for another reader's view before taking one. Meanwhile, a busy leader collects changes instead of writing
+/// each entry. Retention takes a view before it proposes to remove anything, and that ends this wait.
+const SHARED_VIEW_WAIT: Duration = Duration::from_millis(100);
 
 /// Records submits, starts and ends of jobs as they are applied; returns when the consensus stops.
 pub(crate) async fn follow(consensus: &Consensus, flows: &Flows) {
-    let mut applied = consensus.applied();
-    let mut next = None;
+    let (mut applied, mut viewed) = (consensus.applied(), consensus.viewed());
+    let (mut next, mut measured_index) = (None, 0);
     while applied.changed().await.is_ok() {
+        if next.is_some() {
+            timeout(SHARED_VIEW_WAIT, viewed.wait_for(|index| *index > measured_index)).await.ok();
+        }
         if !consensus.status().borrow().is_leader() {
             if next.take().is_some() {
                 flows.lead(None);
@@ -44,7 +50,7 @@ pub(crate) async fn follow(consensus: &Consensus, flows: &Flows) {
             Some(_) => {}
             None => flows.lead(Some(Instant::now())),
         }
-        next = Some(end);
+        (next, measured_index) = (Some(end), reading.applied_index());
     }
 }
 

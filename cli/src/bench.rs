@@ -27,7 +27,7 @@ use quorla_client::clock::Stopwatch;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::figures::Figures;
-use crate::local::{Cluster, Settings};
+use crate::local::{Cluster, NODES_MAX, Settings};
 use crate::number::between;
 use crate::output::Output;
 use crate::stop::Stop;
@@ -140,7 +140,7 @@ pub(crate) enum BenchCommand {
 #[derive(Debug, Args)]
 struct Place {
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = between::<u8>(1, 7))]
+    #[arg(long, default_value_t = 3, value_parser = between(1, NODES_MAX))]
     nodes: u8,
     /// Directory for the data and logs of the cluster [default: a temporary directory]
     #[arg(long, value_name = "PATH")]

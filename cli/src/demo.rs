@@ -5,7 +5,7 @@ use clap::Args;
 use crate::drill::{Harm, Load, Target, hurt_leader};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::local::{Cluster, Settings};
+use crate::local::{Cluster, NODES_MAX, Settings};
 use crate::number::between;
 use crate::output::Output;
 use crate::stop::Stop;
@@ -17,7 +17,7 @@ pub(crate) struct Demo {
     #[command(flatten)]
     drill: Load,
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = between::<u8>(3, 7))]
+    #[arg(long, default_value_t = 3, value_parser = between(3, NODES_MAX))]
     nodes: u8,
 }
 

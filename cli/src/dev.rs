@@ -9,7 +9,7 @@ use tokio::signal::unix::{Signal, SignalKind};
 use crate::configured::assignment;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::local::{Cluster, Control, ControlledNode, NodeEnd, NodeProcess, Ready, Settings, was_founded};
+use crate::local::{Cluster, Control, ControlledNode, NODES_MAX, NodeEnd, NodeProcess, Ready, Settings, stored_nodes};
 use crate::login::write_private;
 use crate::number::between;
 use crate::output::Output;
@@ -22,13 +22,14 @@ use crate::token::terms_of;
 #[command(
     after_help = "Examples:\n  quorla dev\n  quorla dev --nodes 3\n  quorla dev --nodes 3 --data-dir ./cluster\n  \
                         quorla dev --nodes 5 --voters 3 --set retention.logs=10m\n\n\
+                        Repeat --voters, --slots and --set when you continue a cluster: they are not stored.\n\n\
                         Ctrl-C stops the cluster. Kill a node by its process id to see the others continue; SIGUSR1 to \
                         this process restarts nodes that have ended."
 )]
 pub(crate) struct Dev {
-    /// Number of nodes
-    #[arg(long, default_value_t = 1, value_parser = between::<u8>(1, 7))]
-    nodes: u8,
+    /// Number of nodes, 1 to 7 [default: 1, or as many as the cluster in --data-dir has]
+    #[arg(long, value_parser = between(1, NODES_MAX))]
+    nodes: Option<u8>,
     /// Store the cluster in this directory, or continue the one that is already there [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
     data_dir: Option<PathBuf>,
@@ -62,18 +63,20 @@ struct Signposts {
 
 pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> Result<Exit, Fault> {
     refuse_other_profile(session)?;
-    if let Some(voters) = arguments.voters.filter(|voters| *voters > arguments.nodes) {
-        return Err(Fault::usage(format!("start a cluster: {voters} of {} nodes can't vote", arguments.nodes)));
+    let stored = arguments.data_dir.as_deref().and_then(stored_nodes);
+    let nodes = arguments.nodes.or(stored).unwrap_or(1);
+    if let Some(voters) = arguments.voters.filter(|voters| *voters > nodes) {
+        return Err(Fault::usage(format!("start a cluster: {voters} of {nodes} nodes can't vote")));
     }
     let starting = Starting::begin()?;
     refuse_second()?;
     let (mut stop, restart) = (Stop::or_hangup()?, listen(SignalKind::user_defined1())?);
-    // If the directory can't be read, the start reports that.
-    if let Some(directory) = arguments.data_dir.as_ref().filter(|directory| was_founded(directory).unwrap_or(false)) {
-        output.say(format!("starting the existing cluster in {}, with its jobs", directory.display()));
+    if let Some((directory, stored)) = arguments.data_dir.as_ref().zip(stored) {
+        output
+            .say(format!("starting the existing cluster in {}, with its jobs (nodes: {stored})", directory.display()));
     }
     let settings = Settings {
-        nodes: usize::from(arguments.nodes),
+        nodes: usize::from(nodes),
         directory: arguments.data_dir.clone(),
         slots: arguments.slots,
         log_filter: arguments.log_filter.clone(),

@@ -98,15 +98,17 @@ async fn dev_names_the_directory_that_it_cannot_create() {
 }
 
 #[tokio::test]
-async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
+async fn dev_continues_the_cluster_in_its_directory_with_all_nodes_and_says_so() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    for has_cluster in [false, true] {
-        let mut dev = quorla(&["dev", "--data-dir", data.path().to_str().unwrap()], state.path()).spawn().unwrap();
+    for (flags, has_cluster) in [(["--nodes", "3"].as_slice(), false), (&[], true)] {
+        let mut dev = quorla(&["dev", "--data-dir", data.path().to_str().unwrap()], state.path());
+        let mut dev = dev.args(flags).spawn().unwrap();
         until(&mut BufReader::new(dev.stdout.as_mut().unwrap()).lines(), "Ctrl-C stops it").await;
         send_signal(dev.id().unwrap(), Signal::INT);
 
         let said = String::from_utf8(dev.wait_with_output().await.unwrap().stderr).unwrap();
         assert_eq!(said.starts_with("starting the existing cluster in "), has_cluster, "{said}");
+        assert!(said.contains("stopping n1, n2, n3;"), "{said}");
     }
 }
 

@@ -16,7 +16,7 @@ use super::soak::Load;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::span_ms;
-use crate::local::{Cluster, Settings};
+use crate::local::{Cluster, NODES_MAX, Settings};
 use crate::number::between;
 use crate::output::{Output, span};
 use crate::stop::Stop;
@@ -38,7 +38,7 @@ pub(crate) struct Renewal {
     #[arg(long, default_value = "2m", value_parser = life_ms, value_name = "DURATION")]
     life: u64,
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = between::<u8>(1, 7))]
+    #[arg(long, default_value_t = 3, value_parser = between(1, NODES_MAX))]
     nodes: u8,
 }
 

@@ -15,7 +15,7 @@ use quorla_client::clock::Stopwatch;
 use super::sample::Sample;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::local::{Cluster, Settings};
+use crate::local::{Cluster, NODES_MAX, Settings};
 use crate::number::between;
 use crate::output::{Output, span};
 use crate::stop::Stop;
@@ -45,7 +45,7 @@ pub(crate) struct Soak {
     #[arg(long, default_value_t = 60, value_parser = between::<u32>(2, 10_080))]
     minutes: u32,
     /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = between::<u8>(1, 7))]
+    #[arg(long, default_value_t = 3, value_parser = between(1, NODES_MAX))]
     nodes: u8,
     /// Directory for the cluster [default: a temporary directory]
     #[arg(long, value_name = "PATH")]

@@ -10,7 +10,7 @@ use quorla_client::clock::wall_ms;
 use quorla_client::{Credentials, Pem};
 use quorla_node::identity::{CERTIFICATE_LIFE, KeyFiles, write_dev_cluster_for};
 
-use super::settings::Settings;
+use super::settings::{NODES_MAX, Settings};
 use crate::fault::Fault;
 
 const CLIENT: &str = "dev-client";
@@ -32,7 +32,7 @@ pub(super) struct Member {
 
 impl Identities {
     pub(super) fn make_or_find(root: &Path, settings: &Settings) -> Result<Self, Fault> {
-        let names: Vec<String> = (1..=settings.nodes).map(|number| format!("n{number}")).collect();
+        let names: Vec<String> = (1..=settings.nodes).map(node_name).collect();
         if !was_founded(root)? {
             let nodes: Vec<&str> = names.iter().map(String::as_str).collect();
             let clients: Vec<&str> =
@@ -71,13 +71,25 @@ pub fn credentials(files: &KeyFiles) -> Credentials {
 }
 
 /// Whether any node in this directory has stored data, including data that was set aside.
-pub(crate) fn was_founded(root: &Path) -> Result<bool, Fault> {
-    let entries = |path: &Path| std::fs::read_dir(path).map(|entries| entries.flatten().map(|entry| entry.path()));
-    let members =
-        entries(root).map_err(|error| Fault::other(format!("look for a cluster in {}", root.display()), error))?;
-    // Directories that can't be read are not nodes of this user.
-    let mut storages = members.filter_map(|member| entries(&member).ok()).flatten();
-    Ok(storages.any(|storage| !is_missing(&storage.join("identity"))))
+fn was_founded(root: &Path) -> Result<bool, Fault> {
+    let members = std::fs::read_dir(root)
+        .map_err(|error| Fault::other(format!("look for a cluster in {}", root.display()), error))?;
+    Ok(members.flatten().any(|member| has_data(&member.path())))
+}
+
+/// The number of nodes of the cluster in this directory, up to the last one that has stored data. `None` if no node has.
+pub(crate) fn stored_nodes(root: &Path) -> Option<u8> {
+    (1..=NODES_MAX).rev().find(|number| has_data(&root.join(node_name(usize::from(*number)))))
+}
+
+/// A directory that can't be read is not a node of this user.
+fn has_data(member: &Path) -> bool {
+    let mut storages = std::fs::read_dir(member).into_iter().flatten().flatten();
+    storages.any(|storage| !is_missing(&storage.path().join("identity")))
+}
+
+fn node_name(number: usize) -> String {
+    format!("n{number}")
 }
 
 /// False if the file can't be checked, for example without permission: it may exist, and must not be replaced.

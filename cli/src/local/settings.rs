@@ -6,6 +6,9 @@ use std::time::Duration;
 use quorla_client::NodeRole;
 use quorla_client::limits::VOTERS_MAX;
 
+/// The most nodes of a local cluster.
+pub(crate) const NODES_MAX: u8 = 7;
+
 /// The settings of a local cluster.
 #[derive(Clone, Debug)]
 pub struct Settings {

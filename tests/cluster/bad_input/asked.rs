@@ -59,7 +59,7 @@ async fn wrong_flags(terminal: &Terminal) {
         (&["--job-timeout", "5"], &["\"5\" is not a duration"]),
         (&["--memory", "5KB"], &["\"5KB\" is not a size", "64KiB"]),
         (&["--cpu", "many"], &["\"many\" is not a number of CPUs"]),
-        (&["--priority", "101"], &["0..=100"]),
+        (&["--priority", "101"], &["write a whole number from 0 to 100"]),
         (&["--label", "a"], &["name=value"]),
     ];
     for (flags, words) in rows {

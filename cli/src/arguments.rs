@@ -1,6 +1,8 @@
 //! The command tree. The arguments of each command are declared beside its code.
 
-use clap::{Args, Parser, Subcommand};
+use std::ffi::OsString;
+
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::agent::AgentCommand;
 use crate::apply::Apply;
@@ -24,6 +26,7 @@ use crate::job::{JobCommand, span_ms};
 use crate::login::Login;
 use crate::mcp::Mcp;
 use crate::node::NodeCommand;
+use crate::number::with_negative_values;
 use crate::output::Form;
 use crate::profile::ProfileCommand;
 use crate::queue::QueueCommand;
@@ -175,6 +178,13 @@ pub(crate) struct Completion {
     pub(crate) shell: clap_complete::Shell,
 }
 
+impl Cli {
+    /// Parses a command line. Its first word is the name of the program.
+    pub(crate) fn read(words: impl IntoIterator<Item = impl Into<OsString> + Clone>) -> Result<Self, clap::Error> {
+        Self::from_arg_matches_mut(&mut with_negative_values(Self::command()).try_get_matches_from(words)?)
+    }
+}
+
 #[cfg(test)]
 mod released;
 
@@ -230,6 +240,33 @@ mod tests {
     }
 
     #[test]
+    fn a_negative_number_is_a_value_only_where_a_number_is_expected() {
+        for (line, advice) in [
+            ("quorla job submit --priority -1 -- true", "write a whole number from 0 to 100"),
+            ("quorla job logs 3f2k --tail -5", "write a whole number without a sign, such as 3"),
+            ("quorla definition info nightly -1", "write a whole number without a sign, such as 3"),
+            ("quorla job submit --name -1 -- true", "unexpected argument '-1'"),
+        ] {
+            let said = Cli::read(words(line)).unwrap_err().to_string();
+            assert!(said.contains(advice), "{line}: {said}");
+        }
+    }
+
+    #[test]
+    fn mistyped_numbers_get_advice_instead_of_a_rust_error() {
+        let rust_error = "many".parse::<u8>().unwrap_err().to_string();
+        let root = Cli::command();
+        for command in all(&root) {
+            for argument in command.get_arguments() {
+                let alone = clap::Arg::new("value").value_parser(argument.get_value_parser().clone());
+                let read = clap::Command::new("quorla").arg(alone).try_get_matches_from(["quorla", "many"]);
+                let said = read.err().map(|error| error.to_string()).unwrap_or_default();
+                assert!(!said.contains(&rust_error), "{} of {}: {said}", argument.get_id(), command.get_name());
+            }
+        }
+    }
+
+    #[test]
     fn help_leaves_out_the_measuring_tools() {
         let mut root = Cli::command();
         let drill = root.find_subcommand_mut("drill").unwrap().render_help().to_string();
@@ -242,7 +279,7 @@ mod tests {
     #[test]
     fn every_example_is_a_line_that_can_be_typed() {
         for example in examples() {
-            let read = Cli::command().try_get_matches_from(words(&example));
+            let read = Cli::read(words(&example));
             assert!(read.is_ok(), "{example}: {}", read.unwrap_err());
         }
     }

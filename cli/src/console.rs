@@ -12,7 +12,7 @@ use quorla_console::{Cluster, Entrance, Settings, login_link};
 use quorla_node::http::{HttpServer, HttpSettings};
 use sha2::{Digest as _, Sha256};
 
-use crate::{exit::Exit, fault::Fault, output::Output, session::Session, stop::Stop};
+use crate::{exit::Exit, fault::Fault, number::between, output::Output, session::Session, stop::Stop};
 
 pub(crate) const EXAMPLES: &str = "Examples:\n  quorla console\n  quorla --profile prod console --port 8080\n\n\
     Prints a link that logs in. The pages show and allow what your profile may see and do. Only this machine can open \
@@ -24,7 +24,7 @@ const BODY_BYTES_MAX: u64 = 1 << 20;
 #[derive(Debug, Args)]
 pub(crate) struct Console {
     /// Local port [default: a free one]
-    #[arg(long)]
+    #[arg(long, value_parser = between(0, u16::MAX))]
     port: Option<u16>,
 }
 

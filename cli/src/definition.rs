@@ -13,6 +13,7 @@ pub(crate) use list::trigger;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::{accepted, input, key};
+use crate::number::whole;
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
 
@@ -62,7 +63,7 @@ pub(crate) struct Info {
     #[arg(value_name = "DEFINITION")]
     name: String,
     /// Version to print [default: the current one]
-    #[arg(value_name = "VERSION")]
+    #[arg(value_name = "VERSION", value_parser = whole::<u32>)]
     number: Option<u32>,
 }
 

@@ -62,7 +62,6 @@ mod worker;
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 pub use exit::Exit;
@@ -86,7 +85,7 @@ pub fn main() -> ExitCode {
     if completion::completes() {
         return Exit::OK.into();
     }
-    let cli = match Cli::try_parse() {
+    let cli = match Cli::read(std::env::args_os()) {
         Ok(cli) => cli,
         Err(error) => {
             return usage(error, std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned()));

@@ -6,6 +6,7 @@ use super::{Named, document};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job;
+use crate::number::whole;
 use crate::output::{Output, printed};
 use crate::session::Session;
 
@@ -21,7 +22,7 @@ pub(crate) struct State {
     #[command(flatten)]
     named: Named,
     /// Number of the version [default: the newest]
-    #[arg(value_name = "VERSION")]
+    #[arg(value_name = "VERSION", value_parser = whole::<u64>)]
     number: Option<u64>,
 }
 
@@ -39,7 +40,7 @@ pub(crate) struct Rollback {
     #[command(flatten)]
     which: Reset,
     /// Number of the version
-    #[arg(value_name = "VERSION")]
+    #[arg(value_name = "VERSION", value_parser = whole::<u64>)]
     number: u64,
 }
 

@@ -100,7 +100,7 @@ fn released_command_lines_are_accepted() {
         let missed = missed(&release, &today);
         assert!(missed.is_empty(), "command lines of {} fail:\n{}", release.display(), missed.join("\n"));
         for line in fs::read_to_string(release.join("command_lines.txt")).unwrap().lines() {
-            let read = Cli::command().try_get_matches_from(words(line));
+            let read = Cli::read(words(line));
             assert!(read.is_ok(), "{line}: {}", read.unwrap_err());
         }
     }

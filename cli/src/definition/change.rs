@@ -7,6 +7,7 @@ use super::list::add_state;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::key;
+use crate::number::whole;
 use crate::output::{Document, Output, Table, json, printed};
 use crate::session::Session;
 
@@ -46,7 +47,7 @@ pub(crate) struct Rollback {
     #[command(flatten)]
     target: Target,
     /// Version to go back to [default: the one before the current one]
-    #[arg(value_name = "VERSION")]
+    #[arg(value_name = "VERSION", value_parser = whole::<u32>)]
     to: Option<u32>,
 }
 

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::die_with_parent;
+use crate::number::whole;
 use crate::session::Session;
 use crate::stop::Stop;
 
@@ -46,7 +47,7 @@ pub(crate) struct MarkWorker {
     #[arg(long, value_name = "FILE")]
     record: PathBuf,
     /// End when the process with this id ends
-    #[arg(long, value_name = "PID")]
+    #[arg(long, value_name = "PID", value_parser = whole::<u32>)]
     parent: Option<u32>,
 }
 

@@ -4,6 +4,7 @@ use clap::Args;
 use quorla_client::JobRequest;
 
 use super::duration::{bytes, cpu_milli, memory_bytes};
+use crate::number::whole;
 
 /// Limits that the kernel enforces while the job runs. The first three apply to all processes of the job together.
 #[derive(Debug, Args)]
@@ -16,10 +17,10 @@ pub(super) struct LimitFlags {
     #[arg(long, value_parser = memory_bytes, value_name = "SIZE")]
     memory_limit: Option<u64>,
     /// Maximum number of processes and threads
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = whole::<u32>)]
     process_limit: Option<u32>,
     /// Maximum number of open files of each process
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = whole::<u32>)]
     open_file_limit: Option<u32>,
     /// Maximum size of each file that the job writes
     #[arg(long, value_parser = bytes, value_name = "SIZE")]

@@ -15,7 +15,7 @@ use super::printing::{Last, Look, Printer};
 use super::waiting::saying_why;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::number::between;
+use crate::number::{between, whole};
 use crate::output::{Document, Output, Table, json};
 use crate::session::Session;
 
@@ -43,7 +43,7 @@ pub(crate) struct Logs {
     #[arg(long, value_name = "TIME", value_parser = Moment::read)]
     since: Option<Moment>,
     /// Only this many of the last lines
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = whole::<usize>)]
     tail: Option<usize>,
     /// Streams to print
     #[arg(long, value_enum, default_value_t = Streams::Both)]

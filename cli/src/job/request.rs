@@ -9,7 +9,7 @@ use super::duration::{bytes, cpu_milli, label, memory_bytes, span_ms, variable};
 use super::here;
 use super::limits::LimitFlags;
 use crate::fault::Fault;
-use crate::number::between;
+use crate::number::{between, whole};
 use crate::output::span;
 
 /// Default of `--backoff-max`.
@@ -38,7 +38,7 @@ pub(crate) struct RequestFlags {
     #[arg(long, value_parser = memory_bytes, value_name = "SIZE")]
     memory: Option<u64>,
     /// Slots to reserve; a node has 4 per core unless configured otherwise [default: 1]
-    #[arg(long)]
+    #[arg(long, value_parser = whole::<u32>)]
     slots: Option<u32>,
     /// GPUs and other counted resources to reserve: gpu=1; in JSON, `counted_resources`; repeatable
     #[arg(long, value_name = "NAME=N")]
@@ -93,7 +93,7 @@ pub(super) struct TermFlags {
 #[command(next_help_heading = "Retries and timeouts")]
 pub(super) struct PatienceFlags {
     /// Maximum number of attempts
-    #[arg(long, default_value_t = 1, value_name = "N")]
+    #[arg(long, default_value_t = 1, value_name = "N", value_parser = whole::<u32>)]
     attempts: u32,
     /// Delay before the second attempt; it doubles each time
     #[arg(long, value_parser = span_ms, default_value = "1s", value_name = "DURATION")]
@@ -106,7 +106,7 @@ pub(super) struct PatienceFlags {
     restart: RestartName,
     /// Retry only after this exit code, as `job run` reports it: 124 for a timeout, 137 for SIGKILL; repeatable
     /// [default: retry after every failure]
-    #[arg(long, value_name = "CODE")]
+    #[arg(long, value_name = "CODE", value_parser = between(0, u8::MAX))]
     retry_on: Vec<u8>,
     /// Maximum duration of one attempt: 90s, 10m
     #[arg(long, value_parser = span_ms, value_name = "DURATION")]

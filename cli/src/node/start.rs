@@ -21,6 +21,7 @@ use crate::configured::Configured;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{CUT_OFF, Ready, die_with_parent};
+use crate::number::whole;
 use crate::stop::{Stop, heard, listen};
 
 #[derive(Debug, Args)]
@@ -32,7 +33,7 @@ pub(crate) struct Start {
     #[arg(long, env = "QUORLA_JOIN", hide_env_values = true, value_name = "TOKEN|FILE")]
     join: Option<String>,
     /// End when the process with this id ends
-    #[arg(long, hide = true, value_name = "PID")]
+    #[arg(long, hide = true, value_name = "PID", value_parser = whole::<u32>)]
     parent: Option<u32>,
 }
 

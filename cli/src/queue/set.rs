@@ -1,5 +1,7 @@
 //! `quorla queue set`.
 
+use std::fmt::Display;
+
 use clap::Args;
 use quorla_client::{QueueLimits, Rate};
 
@@ -7,6 +9,7 @@ use super::pause::document;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::key;
+use crate::number::whole;
 use crate::output::{Output, printed};
 use crate::session::Session;
 
@@ -19,10 +22,10 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla queue set model --rate 5/
 #[group(required = true, multiple = true)]
 pub(crate) struct Limits {
     /// How many jobs may start: 5/s, 100/min, 20/h, or none for no limit
-    #[arg(long, value_name = "RATE", value_parser = or_none::<Rate>)]
+    #[arg(long, value_name = "RATE", value_parser = rate)]
     rate: Option<Limit<Rate>>,
     /// How many jobs may run at once, or none for no limit
-    #[arg(long, value_name = "N", value_parser = or_none::<u32>)]
+    #[arg(long, value_name = "N", value_parser = running, allow_negative_numbers = true)]
     running: Option<Limit<u32>>,
 }
 
@@ -45,10 +48,18 @@ pub(crate) struct Set {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Limit<T>(Option<T>);
 
-fn or_none<T: std::str::FromStr<Err: std::fmt::Display>>(text: &str) -> Result<Limit<T>, String> {
+fn rate(text: &str) -> Result<Limit<Rate>, String> {
+    or_none(text, str::parse)
+}
+
+fn running(text: &str) -> Result<Limit<u32>, String> {
+    or_none(text, whole)
+}
+
+fn or_none<T, E: Display>(text: &str, parse: fn(&str) -> Result<T, E>) -> Result<Limit<T>, String> {
     match text {
         "none" => Ok(Limit(None)),
-        text => text.parse::<T>().map(|limit| Limit(Some(limit))).map_err(|error| error.to_string()),
+        text => parse(text).map(|limit| Limit(Some(limit))).map_err(|error| error.to_string()),
     }
 }
 
@@ -70,13 +81,13 @@ pub(super) async fn set(set: Set, session: &Session, output: &Output) -> Result<
 
 #[cfg(test)]
 mod tests {
-    use super::{Limit, Rate, or_none};
+    use super::{Limit, Rate, rate, running};
 
     #[test]
     fn a_limit_can_be_removed() {
-        assert_eq!(or_none::<u32>("none"), Ok(Limit(None)));
-        assert_eq!(or_none::<u32>("7"), Ok(Limit(Some(7))));
-        assert_eq!(or_none("5/s"), Ok(Limit(Some(Rate { starts: 5, per_ms: 1_000 }))));
-        assert!(or_none::<Rate>("5").unwrap_err().contains("5/s"));
+        assert_eq!(running("none"), Ok(Limit(None)));
+        assert_eq!(running("7"), Ok(Limit(Some(7))));
+        assert_eq!(rate("5/s"), Ok(Limit(Some(Rate { starts: 5, per_ms: 1_000 }))));
+        assert!(rate("5").unwrap_err().contains("5/s"));
     }
 }

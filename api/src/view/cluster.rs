@@ -68,7 +68,7 @@ pub struct NodeView {
     pub address: Option<String>,
     /// Where its HTTP server is.
     pub http_address: Option<String>,
-    /// The last index that it applied.
+    /// Log index: the last applied entry for the node that answers, and the last replicated entry for other nodes.
     pub applied_index: Option<u64>,
     /// Log entries that it is behind the leader.
     pub lag: Option<u64>,

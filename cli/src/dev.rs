@@ -1,6 +1,6 @@
 //! `quorla dev`: runs a cluster of real processes on this machine in the foreground, until the command ends.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use quorla_client::{Profile, Token, TokenRole, TokenTerms, limits::VOTERS_MAX, profile};
@@ -9,9 +9,9 @@ use tokio::signal::unix::{Signal, SignalKind};
 use crate::configured::assignment;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::local::{Cluster, Control, ControlledNode, NODES_MAX, NodeEnd, NodeProcess, Ready, Settings, stored_nodes};
+use crate::local::{Cluster, Control, ControlledNode, NODES_MAX, NodeEnd, NodeProcess, Ready, Settings, created_nodes};
 use crate::login::write_private;
-use crate::number::between;
+use crate::number::{between, whole};
 use crate::output::Output;
 use crate::session::Session;
 use crate::starting::Starting;
@@ -22,19 +22,19 @@ use crate::token::terms_of;
 #[command(
     after_help = "Examples:\n  quorla dev\n  quorla dev --nodes 3\n  quorla dev --nodes 3 --data-dir ./cluster\n  \
                         quorla dev --nodes 5 --voters 3 --set retention.logs=10m\n\n\
-                        Repeat --voters, --slots and --set when you continue a cluster: they are not stored.\n\n\
+                        Repeat --nodes, --voters, --slots and --set when you continue a cluster.\n\n\
                         Ctrl-C stops the cluster. Kill a node by its process id to see the others continue; SIGUSR1 to \
                         this process restarts nodes that have ended."
 )]
 pub(crate) struct Dev {
-    /// Number of nodes, 1 to 7 [default: 1, or as many as the cluster in --data-dir has]
-    #[arg(long, value_parser = between(1, NODES_MAX))]
-    nodes: Option<u8>,
+    /// Number of nodes, 1 to 7
+    #[arg(long, default_value_t = 1, value_parser = between(1, NODES_MAX))]
+    nodes: u8,
     /// Store the cluster in this directory, or continue the one that is already there [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
     data_dir: Option<PathBuf>,
-    /// Slots of each node; a job uses one by default
-    #[arg(long)]
+    /// Slots of each node (0: the nodes run no jobs); a job uses one by default
+    #[arg(long, value_parser = whole::<u32>)]
     slots: Option<u32>,
     /// Number of voters: 1, 3 or 5 [default: as many as the nodes allow]
     #[arg(long, value_parser = voters)]
@@ -63,17 +63,15 @@ struct Signposts {
 
 pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> Result<Exit, Fault> {
     refuse_other_profile(session)?;
-    let stored = arguments.data_dir.as_deref().and_then(stored_nodes);
-    let nodes = arguments.nodes.or(stored).unwrap_or(1);
+    let nodes = arguments.nodes;
     if let Some(voters) = arguments.voters.filter(|voters| *voters > nodes) {
         return Err(Fault::usage(format!("start a cluster: {voters} of {nodes} nodes can't vote")));
     }
     let starting = Starting::begin()?;
     refuse_second()?;
     let (mut stop, restart) = (Stop::or_hangup()?, listen(SignalKind::user_defined1())?);
-    if let Some((directory, stored)) = arguments.data_dir.as_ref().zip(stored) {
-        output
-            .say(format!("starting the existing cluster in {}, with its jobs (nodes: {stored})", directory.display()));
+    if let Some(directory) = &arguments.data_dir {
+        tell_continued(directory, nodes, output);
     }
     let settings = Settings {
         nodes: usize::from(nodes),
@@ -110,6 +108,18 @@ async fn serve(
     drop(signposts);
     output.say(format!("stopping {}; running jobs have a second to end", names(&cluster)));
     cluster.stop_telling(|left| output.say(format!("waiting for {} to end", left.join(", ")))).await.map(|()| Exit::OK)
+}
+
+/// Too few nodes get only a warning: the others may have been removed, and only the running cluster knows that.
+fn tell_continued(directory: &Path, nodes: u8, output: &Output) {
+    let Some(created) = created_nodes(directory) else { return };
+    output.say(format!("starting the existing cluster in {}, with its jobs", directory.display()));
+    if nodes < created {
+        output.say(format!(
+            "starting only {nodes} of its {created} nodes: this fails after a minute, unless the others were removed; \
+             press Ctrl-C, and run again with --nodes {created}"
+        ));
+    }
 }
 
 fn tell_end(cluster: &Cluster, end: &NodeEnd, output: &Output) {

@@ -17,8 +17,8 @@ pub(crate) mod usage;
 
 pub use cluster::{Cluster, NodeEnd};
 pub use control::{Control, ControlledNode};
+pub(crate) use identities::created_nodes;
 pub use identities::credentials;
-pub(crate) use identities::stored_nodes;
 pub use parent::die_with_parent;
 pub use process::{CUT_OFF, NodeProcess};
 pub use ready::Ready;

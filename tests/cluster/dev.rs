@@ -98,18 +98,27 @@ async fn dev_names_the_directory_that_it_cannot_create() {
 }
 
 #[tokio::test]
-async fn dev_continues_the_cluster_in_its_directory_with_all_nodes_and_says_so() {
+async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    for (flags, has_cluster) in [(["--nodes", "3"].as_slice(), false), (&[], true)] {
-        let mut dev = quorla(&["dev", "--data-dir", data.path().to_str().unwrap()], state.path());
-        let mut dev = dev.args(flags).spawn().unwrap();
-        until(&mut BufReader::new(dev.stdout.as_mut().unwrap()).lines(), "Ctrl-C stops it").await;
-        send_signal(dev.id().unwrap(), Signal::INT);
-
-        let said = String::from_utf8(dev.wait_with_output().await.unwrap().stderr).unwrap();
+    for has_cluster in [false, true] {
+        let said = start_and_stop("3", data.path(), state.path()).await;
         assert_eq!(said.starts_with("starting the existing cluster in "), has_cluster, "{said}");
-        assert!(said.contains("stopping n1, n2, n3;"), "{said}");
+        assert!(said.contains("stopping n1, n2, n3;") && !said.contains("starting only"), "{said}");
     }
+}
+
+#[tokio::test]
+async fn dev_warns_at_once_if_it_starts_only_a_part_of_a_cluster() {
+    let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    start_and_stop("2", data.path(), state.path()).await;
+
+    let mut dev = quorla(&["dev", "--data-dir", data.path().to_str().unwrap()], state.path()).spawn().unwrap();
+
+    let warning =
+        until(&mut BufReader::new(dev.stderr.as_mut().unwrap()).lines(), "starting only 1 of its 2 nodes").await;
+    assert!(warning.contains("run again with --nodes 2"), "{warning}");
+    send_signal(dev.id().unwrap(), Signal::INT);
+    assert_eq!(dev.wait().await.unwrap().code(), Some(130));
 }
 
 #[tokio::test]
@@ -170,4 +179,12 @@ async fn until(told: &mut Lines<BufReader<impl AsyncRead + Unpin>>, words: &str)
 fn node_process(line: &str) -> u32 {
     let digits = line.split("process ").nth(1).and_then(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
     digits.unwrap().parse().unwrap()
+}
+
+/// Runs a cluster in `data` until it is ready, stops it, and returns its messages.
+async fn start_and_stop(nodes: &str, data: &Path, state: &Path) -> String {
+    let mut dev = quorla(&["dev", "--nodes", nodes, "--data-dir", data.to_str().unwrap()], state).spawn().unwrap();
+    until(&mut BufReader::new(dev.stdout.as_mut().unwrap()).lines(), "Ctrl-C stops it").await;
+    send_signal(dev.id().unwrap(), Signal::INT);
+    String::from_utf8(dev.wait_with_output().await.unwrap().stderr).unwrap()
 }

@@ -77,9 +77,10 @@ fn was_founded(root: &Path) -> Result<bool, Fault> {
     Ok(members.flatten().any(|member| has_data(&member.path())))
 }
 
-/// The number of nodes of the cluster in this directory, up to the last one that has stored data. `None` if no node has.
-pub(crate) fn stored_nodes(root: &Path) -> Option<u8> {
-    (1..=NODES_MAX).rev().find(|number| has_data(&root.join(node_name(usize::from(*number)))))
+/// The number of nodes that the cluster in this directory was created with. `None` if there is no cluster.
+pub(crate) fn created_nodes(root: &Path) -> Option<u8> {
+    let created = (1..=NODES_MAX).rev().find(|number| root.join(node_name(usize::from(*number))).is_dir());
+    created.filter(|_| was_founded(root).unwrap_or(false))
 }
 
 /// A directory that can't be read is not a node of this user.
@@ -101,7 +102,7 @@ fn is_missing(path: &Path) -> bool {
 mod tests {
     use std::fs;
 
-    use super::{Fault, Identities, Path, Settings};
+    use super::{Fault, Identities, Path, Settings, created_nodes};
 
     fn make_or_find(root: &Path, nodes: usize) -> Result<Identities, Fault> {
         Identities::make_or_find(root, &Settings { nodes, ..Settings::default() })
@@ -116,6 +117,7 @@ mod tests {
         let certificate = fs::read(&made.nodes[0].files.certificate).unwrap();
         // A process that was killed before the first node had stored data leaves this.
         fs::create_dir_all(root.path().join("n1/data")).unwrap();
+        assert_eq!(created_nodes(root.path()), None);
         let anew = make_or_find(root.path(), 3).unwrap();
         assert_ne!(fs::read(&anew.nodes[0].files.certificate).unwrap(), certificate);
     }
@@ -130,6 +132,7 @@ mod tests {
             fs::write(root.path().join(storage).join("identity"), "x").unwrap();
             let found = make_or_find(root.path(), 3).unwrap();
             assert_eq!(fs::read(&found.nodes[0].files.certificate).unwrap(), certificate, "{storage}");
+            assert_eq!(created_nodes(root.path()), Some(3), "nodes without the ledger count, too");
             assert!(make_or_find(root.path(), 4).is_err(), "it has no fourth node");
         }
     }

@@ -90,7 +90,7 @@ fn voters(voting: &[&NodeView]) -> Finding {
         count if count % 2 == 0 => Finding::warning(
             "voters",
             format!("{count}"),
-            "use one more or one fewer: an even number survives no more losses",
+            "use an odd number: with one voter fewer, the cluster tolerates just as many failures",
         ),
         count => Finding::ok("voters", format!("{count}: {} may be lost", count / 2)),
     }

@@ -185,10 +185,9 @@ fn explain_trust(refusal: &Refusal) -> (ErrorCode, String) {
             (ErrorCode::Overloaded, format!("{REVOCATIONS_MAX} keys are revoked, which is the most there may be"))
         }
         Refusal::KeyIsRevoked => (ErrorCode::Denied, "the key is revoked".into()),
-        Refusal::VotersAreInvalid => (
-            ErrorCode::InvalidRequest,
-            format!("the number of voters is odd and at most {VOTERS_MAX}: an even one bears no more losses"),
-        ),
+        Refusal::VotersAreInvalid => {
+            (ErrorCode::InvalidRequest, format!("the number of voters must be odd, and at most {VOTERS_MAX}"))
+        }
         Refusal::NodeIsUp => (ErrorCode::NodeIsUp, "the node is up".into()),
         Refusal::CommandIsTooNew { node } => {
             (ErrorCode::VersionUnsupported, format!("{node} runs an older version, which does not know this"))

@@ -95,8 +95,8 @@ impl Reader<'_> {
         let name = self.text("cluster.name", "quorla");
         self.check_name("cluster.name", &name);
         let voters = self.count("cluster.voters", 3, 1..=VOTERS_MAX);
-        if voters.is_multiple_of(2) {
-            let message = format!("cluster.voters must be odd, not {voters}: an even number bears no more losses");
+        if voters.is_multiple_of(2) && (1..=VOTERS_MAX).contains(&voters) {
+            let message = format!("cluster.voters must be odd, not {voters}: write 1, 3 or {VOTERS_MAX}");
             self.invalid("cluster.voters", message);
         }
         ClusterConfig {

@@ -22,7 +22,7 @@ use crate::token::terms_of;
 #[command(
     after_help = "Examples:\n  quorla dev\n  quorla dev --nodes 3\n  quorla dev --nodes 3 --data-dir ./cluster\n  \
                         quorla dev --nodes 5 --voters 3 --set retention.logs=10m\n\n\
-                        Repeat --nodes, --voters, --slots and --set when you continue a cluster.\n\n\
+                        Repeat --nodes, --slots and --set when you continue a cluster. It keeps its number of voters.\n\n\
                         Ctrl-C stops the cluster. Kill a node by its process id to see the others continue; SIGUSR1 to \
                         this process restarts nodes that have ended."
 )]
@@ -36,7 +36,7 @@ pub(crate) struct Dev {
     /// Slots of each node (0: the nodes run no jobs); a job uses one by default
     #[arg(long, value_parser = whole::<u32>)]
     slots: Option<u32>,
-    /// Number of voters: 1, 3 or 5 [default: as many as the nodes allow]
+    /// Number of voters of a new cluster: 1, 3 or 5 [default: as many as the nodes allow]
     #[arg(long, value_parser = voters)]
     voters: Option<u8>,
     /// Set one configuration key of every node: retention.jobs=1000
@@ -49,10 +49,14 @@ pub(crate) struct Dev {
 
 /// Reads a number of voters: 1, 3 or 5.
 pub(crate) fn voters(text: &str) -> Result<u8, String> {
-    let voters = text.parse::<u8>().ok().filter(|voters| !voters.is_multiple_of(2) && *voters <= VOTERS_MAX);
-    voters.ok_or_else(|| {
-        format!("write 1, 3 or {VOTERS_MAX}: an even number of voters survives no more losses than one fewer")
-    })
+    match text.parse::<u8>() {
+        Ok(voters @ 1..=VOTERS_MAX) if !voters.is_multiple_of(2) => Ok(voters),
+        Ok(voters @ 1..=VOTERS_MAX) => Err(format!(
+            "write 1, 3 or {VOTERS_MAX}: {voters} voters tolerate only as many failures as {} would",
+            voters - 1
+        )),
+        _ => Err(format!("write 1, 3 or {VOTERS_MAX}")),
+    }
 }
 
 /// Files through which others find the cluster: a profile for commands, and a token for HTTP clients. Removed on drop.
@@ -87,6 +91,9 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
     starting.done();
     let (token, path) = write_token(&cluster).await?;
     signposts.token = path;
+    if let Some(voters) = arguments.voters {
+        tell_other_voters(&cluster, voters, output).await?;
+    }
     greet(&cluster, &signposts, &token, output)?;
     serve(cluster, signposts, stop, restart, output).await
 }
@@ -120,6 +127,16 @@ fn tell_continued(directory: &Path, nodes: u8, output: &Output) {
              press Ctrl-C, and run again with --nodes {created}"
         ));
     }
+}
+
+async fn tell_other_voters(cluster: &Cluster, asked: u8, output: &Output) -> Result<(), Fault> {
+    let kept = cluster.client().await?.members().await?.voters_wanted;
+    if kept != asked {
+        output.say(format!(
+            "--voters is ignored: this cluster is set to {kept}; to change that, run: quorla cluster voters {asked}"
+        ));
+    }
+    Ok(())
 }
 
 fn tell_end(cluster: &Cluster, end: &NodeEnd, output: &Output) {
@@ -229,5 +246,19 @@ impl Drop for Signposts {
         // If the profile stays, its process id shows that it is outdated. The token is useless without the cluster.
         std::fs::remove_file(&self.profile).ok();
         std::fs::remove_file(&self.token).ok();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::voters;
+
+    #[test]
+    fn only_an_even_number_of_voters_is_refused_with_a_reason() {
+        assert_eq!(["1", "3", "5"].map(voters), [Ok(1), Ok(3), Ok(5)]);
+        assert_eq!(voters("4").unwrap_err(), "write 1, 3 or 5: 4 voters tolerate only as many failures as 3 would");
+        for text in ["0", "-1", "7", "three"] {
+            assert_eq!(voters(text).unwrap_err(), "write 1, 3 or 5", "{text}");
+        }
     }
 }

@@ -101,7 +101,7 @@ async fn dev_names_the_directory_that_it_cannot_create() {
 async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     for has_cluster in [false, true] {
-        let said = start_and_stop("3", data.path(), state.path()).await;
+        let said = start_and_stop(&["--nodes", "3"], data.path(), state.path()).await;
         assert_eq!(said.starts_with("starting the existing cluster in "), has_cluster, "{said}");
         assert!(said.contains("stopping n1, n2, n3;") && !said.contains("starting only"), "{said}");
     }
@@ -110,7 +110,7 @@ async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
 #[tokio::test]
 async fn dev_warns_at_once_if_it_starts_only_a_part_of_a_cluster() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    start_and_stop("2", data.path(), state.path()).await;
+    start_and_stop(&["--nodes", "2"], data.path(), state.path()).await;
 
     let mut dev = quorla(&["dev", "--data-dir", data.path().to_str().unwrap()], state.path()).spawn().unwrap();
 
@@ -119,6 +119,15 @@ async fn dev_warns_at_once_if_it_starts_only_a_part_of_a_cluster() {
     assert!(warning.contains("run again with --nodes 2"), "{warning}");
     send_signal(dev.id().unwrap(), Signal::INT);
     assert_eq!(dev.wait().await.unwrap().code(), Some(130));
+}
+
+#[tokio::test]
+async fn a_continued_cluster_keeps_its_number_of_voters() {
+    let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    for (voters, is_ignored) in [(&["--voters", "1"][..], false), (&[], false), (&["--voters", "3"], true)] {
+        let said = start_and_stop(&[&["--nodes", "3"], voters].concat(), data.path(), state.path()).await;
+        assert_eq!(said.contains("--voters is ignored: this cluster is set to 1;"), is_ignored, "{said}");
+    }
 }
 
 #[tokio::test]
@@ -182,8 +191,8 @@ fn node_process(line: &str) -> u32 {
 }
 
 /// Runs a cluster in `data` until it is ready, stops it, and returns its messages.
-async fn start_and_stop(nodes: &str, data: &Path, state: &Path) -> String {
-    let mut dev = quorla(&["dev", "--nodes", nodes, "--data-dir", data.to_str().unwrap()], state).spawn().unwrap();
+async fn start_and_stop(flags: &[&str], data: &Path, state: &Path) -> String {
+    let mut dev = quorla(&[&["dev", "--data-dir", data.to_str().unwrap()], flags].concat(), state).spawn().unwrap();
     until(&mut BufReader::new(dev.stdout.as_mut().unwrap()).lines(), "Ctrl-C stops it").await;
     send_signal(dev.id().unwrap(), Signal::INT);
     String::from_utf8(dev.wait_with_output().await.unwrap().stderr).unwrap()

@@ -13,7 +13,7 @@ use super::frozen::Frozen;
 use super::identities::{Identities, client_files, credentials};
 use super::layout::{ANY_PORT, NodeLayout};
 use super::process::NodeProcess;
-use super::settings::Settings;
+use super::settings::{Settings, has_all_voters};
 use crate::fault::Fault;
 
 const FORMED_TIMEOUT: Duration = Duration::from_secs(60);
@@ -188,11 +188,15 @@ impl Cluster {
         loop {
             let status = client.status().await?;
             let roles: Vec<_> = status.nodes.iter().map(|node| node.role).collect();
-            if status.leader.is_some() && self.settings.is_formed(&roles) {
+            // An existing cluster keeps its number of voters, whatever the settings say.
+            if status.leader.is_some()
+                && self.settings.is_complete(&roles)
+                && client.members().await.is_ok_and(|members| has_all_voters(&roles, members.voters_wanted))
+            {
                 return Ok(());
             }
             if since.elapsed() > FORMED_TIMEOUT {
-                return Err(Fault::other("form a cluster in time", format!("the nodes are {roles:?}")));
+                return Err(self.settings.not_formed(status.nodes.iter().map(|node| (node.name.as_str(), node.role))));
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }

@@ -6,6 +6,8 @@ use std::time::Duration;
 use quorla_client::NodeRole;
 use quorla_client::limits::VOTERS_MAX;
 
+use crate::fault::Fault;
+
 /// The most nodes of a local cluster.
 pub(crate) const NODES_MAX: u8 = 7;
 
@@ -56,18 +58,38 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Number of voters.
+    /// Number of voters of a new cluster.
     pub(super) fn voters(&self) -> usize {
-        let most = self.voters.unwrap_or(self.nodes).min(usize::from(VOTERS_MAX));
-        most - usize::from(most.is_multiple_of(2))
+        odd_at_most(self.voters.unwrap_or(self.nodes).min(usize::from(VOTERS_MAX)))
     }
 
     /// Whether nodes with these roles are the whole cluster. A node that was stopped counts as gone until it has
     /// registered again, which is some time after it is ready.
-    pub(super) fn is_formed(&self, roles: &[NodeRole]) -> bool {
-        let voters = roles.iter().filter(|role| matches!(role, NodeRole::Leader | NodeRole::Follower)).count();
-        roles.len() == self.nodes && voters == self.voters() && !roles.contains(&NodeRole::Gone)
+    pub(super) fn is_complete(&self, roles: &[NodeRole]) -> bool {
+        roles.len() == self.nodes && !roles.contains(&NodeRole::Gone)
     }
+
+    /// The error for a cluster that has not formed in time. `nodes` has the name and the role of each of its nodes.
+    pub(super) fn not_formed<'a>(&self, nodes: impl Iterator<Item = (&'a str, NodeRole)>) -> Fault {
+        let attempted = "form a cluster in time";
+        let nodes: Vec<_> = nodes.map(|(name, role)| format!("{name} ({role})")).collect();
+        if nodes.len() > self.nodes {
+            // The roles are left out: without a quorum, they are out of date.
+            return Fault::other(attempted, format!("started only {} of its {} nodes", self.nodes, nodes.len()))
+                .hint("Run again, with the same --nodes as when you created the cluster.");
+        }
+        Fault::other(attempted, format!("its nodes are {}", nodes.join(", ")))
+    }
+}
+
+/// Whether as many nodes vote as the cluster wants, or as its number of nodes allows.
+pub(super) fn has_all_voters(roles: &[NodeRole], voters_wanted: u8) -> bool {
+    let voters = roles.iter().filter(|role| matches!(role, NodeRole::Leader | NodeRole::Follower)).count();
+    voters == odd_at_most(roles.len().min(usize::from(voters_wanted)))
+}
+
+fn odd_at_most(count: usize) -> usize {
+    count - usize::from(count.is_multiple_of(2))
 }
 
 #[cfg(test)]
@@ -77,11 +99,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_is_formed_when_all_voters_vote_and_no_node_is_gone() {
+    fn a_cluster_is_complete_when_it_has_all_nodes_and_none_is_gone() {
         let four = Settings { nodes: 4, ..Settings::default() };
-        assert!(four.is_formed(&[Leader, Follower, Follower, Worker]));
-        assert!(!four.is_formed(&[Leader, Follower, Follower]));
-        assert!(!four.is_formed(&[Leader, Follower, Learner, Worker]));
-        assert!(!four.is_formed(&[Leader, Follower, Follower, Gone]));
+        assert!(four.is_complete(&[Leader, Follower, Follower, Worker]));
+        assert!(!four.is_complete(&[Leader, Follower, Follower]));
+        assert!(!four.is_complete(&[Leader, Follower, Follower, Gone]));
+    }
+
+    #[test]
+    fn as_many_nodes_must_vote_as_are_wanted_and_possible() {
+        assert!(has_all_voters(&[Leader, Follower, Follower, Worker], 3));
+        assert!(has_all_voters(&[Leader, Follower, Follower, Learner], 5));
+        assert!(has_all_voters(&[Leader, Learner, Learner], 1));
+        assert!(!has_all_voters(&[Leader, Follower, Learner, Worker], 3));
+        assert!(!has_all_voters(&[Leader, Follower, Follower], 1));
+    }
+
+    #[test]
+    fn more_nodes_are_suggested_only_if_some_were_not_started() {
+        for (nodes, reason, has_hint) in
+            [(1, "started only 1 of its 2 nodes", true), (2, "its nodes are n1 (leader), n2 (gone)", false)]
+        {
+            let settings = Settings { nodes, ..Settings::default() };
+            let fault = settings.not_formed([("n1", Leader), ("n2", Gone)].into_iter());
+            assert_eq!(fault.message, format!("form a cluster in time: {reason}"));
+            assert_eq!(fault.hint.is_some(), has_hint);
+        }
     }
 }

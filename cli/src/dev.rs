@@ -22,7 +22,7 @@ use crate::token::terms_of;
 #[command(
     after_help = "Examples:\n  quorla dev\n  quorla dev --nodes 3\n  quorla dev --nodes 3 --data-dir ./cluster\n  \
                         quorla dev --nodes 5 --voters 3 --set retention.logs=10m\n\n\
-                        Repeat --nodes, --slots and --set when you continue a cluster. It keeps its number of voters.\n\n\
+                        Repeat --nodes, --slots and --set when you continue a cluster. --voters applies only to a new one.\n\n\
                         Ctrl-C stops the cluster. Kill a node by its process id to see the others continue; SIGUSR1 to \
                         this process restarts nodes that have ended."
 )]
@@ -52,7 +52,7 @@ pub(crate) fn voters(text: &str) -> Result<u8, String> {
     match text.parse::<u8>() {
         Ok(voters @ 1..=VOTERS_MAX) if !voters.is_multiple_of(2) => Ok(voters),
         Ok(voters @ 1..=VOTERS_MAX) => Err(format!(
-            "write 1, 3 or {VOTERS_MAX}: {voters} voters tolerate only as many failures as {} would",
+            "write 1, 3 or {VOTERS_MAX}: {voters} voters tolerate only as many failures as a cluster with {}",
             voters - 1
         )),
         _ => Err(format!("write 1, 3 or {VOTERS_MAX}")),
@@ -91,8 +91,12 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
     starting.done();
     let (token, path) = write_token(&cluster).await?;
     signposts.token = path;
-    if let Some(voters) = arguments.voters {
-        tell_other_voters(&cluster, voters, output).await?;
+    if let Some(asked) = arguments.voters
+        && let Some(kept) = cluster.other_voters().await
+    {
+        output.say(format!(
+            "--voters is ignored: this cluster's number of voters is {kept}; to change it, run: quorla cluster voters {asked}"
+        ));
     }
     greet(&cluster, &signposts, &token, output)?;
     serve(cluster, signposts, stop, restart, output).await
@@ -127,16 +131,6 @@ fn tell_continued(directory: &Path, nodes: u8, output: &Output) {
              press Ctrl-C, and run again with --nodes {created}"
         ));
     }
-}
-
-async fn tell_other_voters(cluster: &Cluster, asked: u8, output: &Output) -> Result<(), Fault> {
-    let kept = cluster.client().await?.members().await?.voters_wanted;
-    if kept != asked {
-        output.say(format!(
-            "--voters is ignored: this cluster is set to {kept}; to change that, run: quorla cluster voters {asked}"
-        ));
-    }
-    Ok(())
 }
 
 fn tell_end(cluster: &Cluster, end: &NodeEnd, output: &Output) {
@@ -256,7 +250,10 @@ mod tests {
     #[test]
     fn only_an_even_number_of_voters_is_refused_with_a_reason() {
         assert_eq!(["1", "3", "5"].map(voters), [Ok(1), Ok(3), Ok(5)]);
-        assert_eq!(voters("4").unwrap_err(), "write 1, 3 or 5: 4 voters tolerate only as many failures as 3 would");
+        assert_eq!(
+            voters("4").unwrap_err(),
+            "write 1, 3 or 5: 4 voters tolerate only as many failures as a cluster with 3"
+        );
         for text in ["0", "-1", "7", "three"] {
             assert_eq!(voters(text).unwrap_err(), "write 1, 3 or 5", "{text}");
         }

@@ -17,6 +17,9 @@ pub(crate) async fn run<T>(
     }
     output.say(format!("starting {} node processes", settings.nodes));
     let Some(mut cluster) = Cluster::start_unless(settings, stop.asked()).await? else { return Ok(None) };
+    if let Some(voters) = cluster.other_voters().await {
+        output.say(format!("this cluster already exists, and its number of voters stays {voters}"));
+    }
     let result = tokio::select! {
         result = work(&mut cluster) => Some(result),
         () = stop.asked() => None,

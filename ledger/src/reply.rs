@@ -288,7 +288,7 @@ pub enum Refusal {
     TokenNameIsTaken,
     /// Too many tokens ([`crate::limits::TOKENS_MAX`]).
     TokensAreExhausted,
-    /// The number of voters is even, which bears no more losses than one less, or above [`crate::limits::VOTERS_MAX`].
+    /// The number of voters is even, or above [`crate::limits::VOTERS_MAX`].
     VotersAreInvalid,
     /// The node's lease holds: it can say itself that it leaves.
     NodeIsUp,

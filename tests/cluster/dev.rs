@@ -126,7 +126,7 @@ async fn a_continued_cluster_keeps_its_number_of_voters() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     for (voters, is_ignored) in [(&["--voters", "1"][..], false), (&[], false), (&["--voters", "3"], true)] {
         let said = start_and_stop(&[&["--nodes", "3"], voters].concat(), data.path(), state.path()).await;
-        assert_eq!(said.contains("--voters is ignored: this cluster is set to 1;"), is_ignored, "{said}");
+        assert_eq!(said.contains("--voters is ignored: this cluster's number of voters is 1;"), is_ignored, "{said}");
     }
 }
 

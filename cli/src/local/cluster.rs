@@ -202,6 +202,12 @@ impl Cluster {
         }
     }
 
+    /// The cluster's number of voters, if it is known and differs from the settings. An existing cluster keeps its own.
+    pub(crate) async fn other_voters(&self) -> Option<u8> {
+        let wanted = self.client().await.ok()?.members().await.ok()?.voters_wanted;
+        (usize::from(wanted) != self.settings.voters()).then_some(wanted)
+    }
+
     /// The nodes, in the order of their names.
     #[must_use]
     pub fn nodes(&self) -> &[NodeProcess] {

@@ -28,7 +28,7 @@ pub struct Settings {
     pub configuration: String,
     /// Environment variables of the nodes, for tests.
     pub environment: Vec<(String, String)>,
-    /// Number of voters, which is odd. `None` is as many as possible.
+    /// Number of voters of a new cluster, which is odd. `None` is as many as possible.
     pub voters: Option<usize>,
     /// Configuration keys to set for each node. They override everything else.
     pub overrides: Vec<(String, String)>,
@@ -76,16 +76,18 @@ impl Settings {
         if nodes.len() > self.nodes {
             // The roles are left out: without a quorum, they are out of date.
             return Fault::other(attempted, format!("started only {} of its {} nodes", self.nodes, nodes.len()))
-                .hint("Run again, with the same --nodes as when you created the cluster.");
+                .hint("Run again with a higher --nodes, so that all of them start.");
         }
         Fault::other(attempted, format!("its nodes are {}", nodes.join(", ")))
     }
 }
 
-/// Whether as many nodes vote as the cluster wants, or as its number of nodes allows.
+/// Whether as many nodes vote as the cluster wants, or as its number of nodes allows. After the removal of a node, an even
+/// number may remain.
 pub(super) fn has_all_voters(roles: &[NodeRole], voters_wanted: u8) -> bool {
     let voters = roles.iter().filter(|role| matches!(role, NodeRole::Leader | NodeRole::Follower)).count();
-    voters == odd_at_most(roles.len().min(usize::from(voters_wanted)))
+    let wanted = usize::from(voters_wanted);
+    (odd_at_most(roles.len().min(wanted))..=wanted).contains(&voters)
 }
 
 fn odd_at_most(count: usize) -> usize {
@@ -111,6 +113,7 @@ mod tests {
         assert!(has_all_voters(&[Leader, Follower, Follower, Worker], 3));
         assert!(has_all_voters(&[Leader, Follower, Follower, Learner], 5));
         assert!(has_all_voters(&[Leader, Learner, Learner], 1));
+        assert!(has_all_voters(&[Leader, Follower], 3));
         assert!(!has_all_voters(&[Leader, Follower, Learner, Worker], 3));
         assert!(!has_all_voters(&[Leader, Follower, Follower], 1));
     }

@@ -75,7 +75,7 @@ fn document(removal: &Removal) -> Document {
         match (removal.votes, removal.replaced) {
             (false, _) => "it has none".to_owned(),
             (true, true) => "another node takes it".to_owned(),
-            (true, false) => format!("lost until another node can take it; remaining voters: {}", removal.other_voters),
+            (true, false) => format!("no other node can take it yet; remaining voters: {}", removal.other_voters),
         },
     );
     Document { json: json(removal), table, ids: vec![removal.node.clone()] }

@@ -118,7 +118,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 }
 
-/// R25: an even number of votes bears no more losses than one less.
+/// R25: an even number of voters tolerates only as many failures as the odd number below it.
 pub(crate) const fn check_voters(voters: u32) -> Result<(), Refusal> {
     if voters % 2 == 1 && voters <= VOTERS_MAX { Ok(()) } else { Err(Refusal::VotersAreInvalid) }
 }

@@ -68,8 +68,8 @@ impl Dispatch {
         };
         let name = &record.name;
         Err(ErrorBody::new(ErrorCode::NodeIsUp, format!("{attempt}: {name} is alive: {how}")).hint(format!(
-            "For a running node, use: quorla node leave {name}. If it has just stopped, wait until its lease expires, \
-             and try again. If it was stolen, use --force."
+            "For a running node, use: quorla node leave {name}. If it has just stopped, try again in a few seconds. \
+             If it was stolen, use --force."
         )))
     }
 

@@ -92,7 +92,7 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
     let (token, path) = write_token(&cluster).await?;
     signposts.token = path;
     if let Some(asked) = arguments.voters
-        && let Some(kept) = cluster.other_voters().await
+        && let Some(kept) = cluster.other_voters()
     {
         output.say(format!(
             "--voters is ignored: this cluster's number of voters is {kept}; to change it, run: quorla cluster voters {asked}"

@@ -17,7 +17,7 @@ pub(crate) async fn run<T>(
     }
     output.say(format!("starting {} node processes", settings.nodes));
     let Some(mut cluster) = Cluster::start_unless(settings, stop.asked()).await? else { return Ok(None) };
-    if let Some(voters) = cluster.other_voters().await {
+    if let Some(voters) = cluster.other_voters() {
         output.say(format!("this cluster already exists, and its number of voters stays {voters}"));
     }
     let result = tokio::select! {

@@ -28,6 +28,8 @@ pub struct Cluster {
     nodes: Vec<NodeProcess>,
     identities: Identities,
     settings: Settings,
+    /// The cluster's own number of voters, once it has formed.
+    voters_wanted: Option<u8>,
     root: Root,
 }
 
@@ -108,7 +110,8 @@ impl Cluster {
     async fn form(&mut self) -> Result<(), Fault> {
         self.start_all().await?;
         self.keep_ports()?;
-        self.wait_formed().await
+        self.voters_wanted = Some(self.wait_formed().await?);
+        Ok(())
     }
 
     fn prepare(settings: Settings) -> Result<Self, Fault> {
@@ -133,7 +136,7 @@ impl Cluster {
             process
         };
         let nodes = identities.nodes.iter().map(process).collect();
-        Ok(Self { nodes, identities, settings, root })
+        Ok(Self { nodes, identities, settings, voters_wanted: None, root })
     }
 
     /// The first node creates the cluster. The others start at the same time, with the first one as their seed.
@@ -178,11 +181,12 @@ impl Cluster {
         std::fs::write(&process.config, text).map_err(|error| Fault::other(attempted(), error))
     }
 
-    /// Waits until one node leads, all other voters follow it, and no node counts as gone.
+    /// Waits until one node leads, all other voters follow it, and no node counts as gone. Returns the number of
+    /// voters that the cluster wants.
     ///
     /// # Errors
     /// If that takes longer than a minute.
-    pub async fn wait_formed(&self) -> Result<(), Fault> {
+    pub async fn wait_formed(&self) -> Result<u8, Fault> {
         let client = self.client().await?;
         let since = Stopwatch::start();
         loop {
@@ -191,9 +195,10 @@ impl Cluster {
             // An existing cluster keeps its number of voters, whatever the settings say.
             if status.leader.is_some()
                 && self.settings.is_complete(&roles)
-                && client.members().await.is_ok_and(|members| has_all_voters(&roles, members.voters_wanted))
+                && let Ok(members) = client.members().await
+                && has_all_voters(&roles, members.voters_wanted)
             {
-                return Ok(());
+                return Ok(members.voters_wanted);
             }
             if since.elapsed() > FORMED_TIMEOUT {
                 return Err(self.settings.not_formed(status.nodes.iter().map(|node| (node.name.as_str(), node.role))));
@@ -202,10 +207,9 @@ impl Cluster {
         }
     }
 
-    /// The cluster's number of voters, if it is known and differs from the settings. An existing cluster keeps its own.
-    pub(crate) async fn other_voters(&self) -> Option<u8> {
-        let wanted = self.client().await.ok()?.members().await.ok()?.voters_wanted;
-        (usize::from(wanted) != self.settings.voters()).then_some(wanted)
+    /// The cluster's number of voters at its start, if that differs from the settings. An existing cluster keeps its own.
+    pub(crate) fn other_voters(&self) -> Option<u8> {
+        self.voters_wanted.filter(|wanted| usize::from(*wanted) != self.settings.voters())
     }
 
     /// The nodes, in the order of their names.

@@ -12,6 +12,7 @@ mod leader;
 mod parent;
 mod process;
 mod ready;
+mod root;
 mod settings;
 pub(crate) mod usage;
 

@@ -1,18 +1,18 @@
 //! A cluster of node processes in one directory.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, Options, Profile};
-use tempfile::TempDir;
 
 use super::frozen::Frozen;
 use super::identities::{Identities, client_files, credentials};
 use super::layout::{ANY_PORT, NodeLayout};
 use super::process::NodeProcess;
+use super::root::Root;
 use super::settings::{Settings, has_all_voters};
 use crate::fault::Fault;
 
@@ -42,21 +42,6 @@ pub struct NodeEnd {
     pub pid: u32,
     /// How it ended, in words.
     pub how: String,
-}
-
-#[derive(Debug)]
-enum Root {
-    Temporary(TempDir),
-    Given(PathBuf),
-}
-
-impl Root {
-    fn path(&self) -> &Path {
-        match self {
-            Self::Temporary(directory) => directory.path(),
-            Self::Given(path) => path,
-        }
-    }
 }
 
 impl Cluster {
@@ -115,15 +100,7 @@ impl Cluster {
     }
 
     fn prepare(settings: Settings) -> Result<Self, Fault> {
-        let root = match &settings.directory {
-            Some(path) => Root::Given(given(path)?),
-            None => Root::Temporary(
-                tempfile::Builder::new()
-                    .prefix("quorla-")
-                    .tempdir()
-                    .map_err(|error| Fault::other("create a temporary directory", error))?,
-            ),
-        };
+        let root = Root::create(settings.directory.as_deref())?;
         let binary = match &settings.binary {
             Some(binary) => binary.clone(),
             None => std::env::current_exe().map_err(|error| Fault::other("find this program", error))?,
@@ -375,19 +352,6 @@ impl Cluster {
             }
         }
         drop(stops);
-        let removed = match self.root {
-            Root::Temporary(directory) => {
-                directory.close().map_err(|error| Fault::other("remove the cluster's directory", error))
-            }
-            Root::Given(_) => Ok(()),
-        };
-        stopped.into_iter().chain([removed]).collect()
+        stopped.into_iter().chain([self.root.close()]).collect()
     }
-}
-
-/// The given directory. Creates it if necessary.
-fn given(path: &Path) -> Result<PathBuf, Fault> {
-    std::fs::create_dir_all(path)
-        .and_then(|()| path.canonicalize())
-        .map_err(|error| Fault::other(format!("use the directory {}", path.display()), error))
 }

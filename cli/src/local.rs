@@ -15,6 +15,7 @@ mod ready;
 mod root;
 mod settings;
 pub(crate) mod usage;
+mod watch;
 
 pub use cluster::{Cluster, NodeEnd};
 pub use control::{Control, ControlledNode};

@@ -6,6 +6,8 @@ use crate::output::Output;
 use crate::stop::Stop;
 
 /// Starts a cluster, runs `work` on it, and stops it. Returns `None` if a signal asked to stop earlier.
+///
+/// Fails as soon as a node crashes: the cluster may survive that, but its figures would be those of a smaller cluster.
 pub(crate) async fn run<T>(
     settings: Settings,
     stop: &mut Stop,
@@ -20,8 +22,10 @@ pub(crate) async fn run<T>(
     if let Some(voters) = cluster.other_voters() {
         output.say(format!("this cluster already exists, and its number of voters stays {voters}"));
     }
+    let watch = cluster.watch();
     let result = tokio::select! {
         result = work(&mut cluster) => Some(result),
+        crash = watch.first_crash() => Some(Err(crash)),
         () = stop.asked() => None,
     };
     // The result is valid even if a node does not stop in time.

@@ -1,5 +1,6 @@
-//! Benchmarks, drills and the demo leave no files behind after Ctrl-C and similar signals.
+//! Benchmarks, drills and the demo leave no files behind after Ctrl-C and similar signals. They fail if a node crashes.
 
+use quorla_cli::local::Ready;
 use quorla_tests::command::{Shell, send_signal};
 use rustix::process::Signal;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
@@ -53,4 +54,38 @@ async fn control_c_resumes_a_frozen_cluster_so_that_it_can_stop() {
     let growth = ["bench", "growth", "--nodes", "1", "--jobs", "10000"];
     let said = check(&growth, &["fdatasync", "starting", "comparing with a new cluster"], Signal::INT).await;
     assert!(said.lines().all(|line| line.contains("waiting")), "only progress, and no error: {said}");
+}
+
+/// Sends the signal to the third node as soon as the drill runs, and checks that the drill fails without results or
+/// leftovers. Returns its error.
+async fn crash_a_node(signal: Signal) -> String {
+    let (shell, temporary) = (Shell::of_nobody(), tempfile::tempdir().unwrap());
+    let mut drill = shell.run(&["drill", "soak"]).env("TMPDIR", temporary.path()).spawn().unwrap();
+    let mut lines = BufReader::new(drill.stderr.take().unwrap()).lines();
+    while !lines.next_line().await.unwrap().unwrap().contains("filling the caches") {}
+    let mut clusters = std::fs::read_dir(temporary.path()).unwrap().flatten();
+    let node = clusters.find_map(|cluster| Ready::read(&cluster.path().join("n3/data"))).unwrap();
+
+    send_signal(node.pid, signal);
+
+    let mut said = String::new();
+    lines.into_inner().read_to_string(&mut said).await.unwrap();
+    let output = drill.wait_with_output().await.unwrap();
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    assert!(said.contains("code: node_ended"), "{said}");
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "", "it prints no results");
+    assert_eq!(std::fs::read_dir(temporary.path()).unwrap().count(), 0, "it leaves no files");
+    said
+}
+
+#[tokio::test]
+async fn a_drill_fails_if_a_node_is_killed_from_outside() {
+    let said = crash_a_node(Signal::KILL).await;
+    assert!(said.contains("run the node n3: it was killed by signal 9") && said.contains("out of memory"), "{said}");
+}
+
+#[tokio::test]
+async fn a_drill_fails_if_a_node_exits_and_names_no_deleted_log() {
+    let said = crash_a_node(Signal::QUIT).await;
+    assert!(said.contains("run the node n3: it exited with code 0") && !said.contains("node.log"), "{said}");
 }

@@ -59,7 +59,7 @@ pub(crate) async fn run(arguments: &Renewal, output: &Output) -> Result<Exit, Fa
         return Ok(Exit::OK);
     }
     let attempted = "renew certificates under load: a check failed";
-    Err(Fault::new(Exit::OTHER, "drill_failed", attempted).hint("See the rows marked FAILED, and the nodes' logs."))
+    Err(Fault::new(Exit::OTHER, "drill_failed", attempted).hint("See the rows marked FAILED."))
 }
 
 async fn drill(cluster: &Cluster, arguments: &Renewal, output: &Output) -> Result<Verdict, Fault> {

@@ -73,7 +73,7 @@ pub(crate) async fn run(arguments: &Soak, output: &Output) -> Result<Exit, Fault
 }
 
 async fn soak(cluster: &Cluster, minutes: u32, output: &Output) -> Result<Verdict, Fault> {
-    output.say("filling the caches of the nodes, which are no leak");
+    output.say("filling the caches of the nodes, so that their growth does not look like a leak");
     load::fill(&cluster.client().await?).await?;
     let lasts = Duration::from_secs(60 * u64::from(minutes));
     let load = Load::start(cluster.options()).await?;

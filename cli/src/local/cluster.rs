@@ -14,6 +14,7 @@ use super::layout::{ANY_PORT, NodeLayout};
 use super::process::NodeProcess;
 use super::root::Root;
 use super::settings::{Settings, has_all_voters};
+use super::watch::Watch;
 use crate::fault::Fault;
 
 const FORMED_TIMEOUT: Duration = Duration::from_secs(60);
@@ -30,6 +31,7 @@ pub struct Cluster {
     settings: Settings,
     /// The cluster's own number of voters, once it has formed.
     voters_wanted: Option<u8>,
+    watch: Watch,
     root: Root,
 }
 
@@ -59,9 +61,19 @@ impl Cluster {
         settings: Settings,
         interrupted: impl Future<Output = ()>,
     ) -> Result<Option<Self>, Fault> {
-        let mut cluster = Self::prepare(settings)?;
+        let watch = Watch::new(settings.directory.is_none());
+        Self::start_watched(settings, watch, interrupted).await
+    }
+
+    async fn start_watched(
+        settings: Settings,
+        watch: Watch,
+        interrupted: impl Future<Output = ()>,
+    ) -> Result<Option<Self>, Fault> {
+        let mut cluster = Self::prepare(settings, watch.clone())?;
         let not_started = tokio::select! {
             () = interrupted => Ok(None),
+            crash = watch.first_crash() => Err(crash),
             formed = cluster.form() => match formed {
                 Ok(()) => return Ok(Some(cluster)),
                 Err(fault) => Err(fault),
@@ -73,11 +85,18 @@ impl Cluster {
     }
 
     /// Starts an empty cluster with the same settings in a new subdirectory. Its files are removed only with this cluster's,
-    /// because removing them would slow the disk down.
+    /// because removing them would slow the disk down. Both clusters have the same [`Watch`].
     pub(crate) async fn start_another(&self) -> Result<Self, Fault> {
         let directory = tempfile::Builder::new().prefix("new-").tempdir_in(self.directory());
         let directory = directory.map_err(|error| Fault::other("create a directory for a new cluster", error))?;
-        Self::start(Settings { directory: Some(directory.keep()), ..self.settings.clone() }).await
+        let settings = Settings { directory: Some(directory.keep()), ..self.settings.clone() };
+        let started = Self::start_watched(settings, self.watch(), std::future::pending()).await?;
+        Ok(started.expect("nothing interrupts this start"))
+    }
+
+    /// The watch that notices a crash of any node.
+    pub(crate) fn watch(&self) -> Watch {
+        self.watch.clone()
     }
 
     /// Freezes all nodes until the result is dropped.
@@ -99,7 +118,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn prepare(settings: Settings) -> Result<Self, Fault> {
+    fn prepare(settings: Settings, watch: Watch) -> Result<Self, Fault> {
         let root = Root::create(settings.directory.as_deref())?;
         let binary = match &settings.binary {
             Some(binary) => binary.clone(),
@@ -109,11 +128,12 @@ impl Cluster {
         let process = |member: &super::identities::Member| {
             let mut process = NodeProcess::new(&member.name, &member.directory, binary.clone());
             process.environment(settings.environment.clone());
+            process.watch(watch.clone());
             process.overrides(settings.overrides.clone());
             process
         };
         let nodes = identities.nodes.iter().map(process).collect();
-        Ok(Self { nodes, identities, settings, voters_wanted: None, root })
+        Ok(Self { nodes, identities, settings, voters_wanted: None, watch, root })
     }
 
     /// The first node creates the cluster. The others start at the same time, with the first one as their seed.

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
@@ -12,6 +13,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 
 use super::ready::Ready;
+use super::watch::{Watch, Watched};
 use crate::exit::Exit;
 use crate::fault::Fault;
 
@@ -21,7 +23,6 @@ pub const CUT_OFF: Signal = Signal::USR1;
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 const LOOK_EVERY: Duration = Duration::from_millis(5);
-const LOG_LINES_TOLD: usize = 12;
 
 /// A node of a local cluster. It may be running or not.
 #[derive(Debug)]
@@ -39,6 +40,9 @@ pub struct NodeProcess {
     overrides: Vec<(String, String)>,
     child: Option<Child>,
     ready: Option<Ready>,
+    watch: Watch,
+    /// Set from when the process is ready until it is stopped or killed on purpose.
+    watched: Option<Arc<Watched>>,
 }
 
 impl NodeProcess {
@@ -55,6 +59,8 @@ impl NodeProcess {
             overrides: Vec::new(),
             child: None,
             ready: None,
+            watch: Watch::default(),
+            watched: None,
         }
     }
 
@@ -73,6 +79,11 @@ impl NodeProcess {
         self.overrides = overrides;
     }
 
+    /// Sets the watch that notices a crash of this node.
+    pub(super) fn watch(&mut self, watch: Watch) {
+        self.watch = watch;
+    }
+
     /// Its addresses, once it is ready.
     #[must_use]
     pub fn ready(&self) -> Option<&Ready> {
@@ -88,8 +99,8 @@ impl NodeProcess {
     /// Its process id, or an error if it does not run.
     pub(crate) fn running_pid(&self) -> Result<u32, Fault> {
         let ended = || {
-            Fault::new(Exit::OTHER, "node_ended", format!("look at the node {}: it has ended", self.name))
-                .hint(format!("Read its log: {}", self.log.display()))
+            let fault = Fault::new(Exit::OTHER, "node_ended", format!("look at the node {}: it has ended", self.name));
+            self.watch.with_log(fault, &self.log)
         };
         self.pid().ok_or_else(ended)
     }
@@ -140,7 +151,8 @@ impl NodeProcess {
         let since = Stopwatch::start();
         loop {
             let ready = Ready::read(&self.data_dir).filter(|ready| Some(ready.pid) == self.pid());
-            if let Some(ready) = ready {
+            if let Some((ready, pid)) = ready.zip(self.kernel_pid()) {
+                self.watched = Some(self.watch.add(Watched { name: self.name.clone(), pid, log: self.log.clone() }));
                 return Ok(self.ready.insert(ready));
             }
             let ended = self.child.as_mut().and_then(|child| child.try_wait().ok().flatten());
@@ -159,6 +171,7 @@ impl NodeProcess {
     /// # Errors
     /// If the signal can't be sent.
     pub async fn kill(&mut self) -> Result<(), Fault> {
+        self.watched = None;
         if let Some(mut child) = self.child.take() {
             child.kill().await.map_err(|error| Fault::other(format!("kill the node {}", self.name), error))?;
         }
@@ -206,6 +219,7 @@ impl NodeProcess {
     }
 
     async fn stop_by(&mut self, signal: Signal) -> Result<(), Fault> {
+        self.watched = None;
         if self.pid().is_none() {
             return Ok(());
         }
@@ -246,17 +260,15 @@ impl NodeProcess {
 
     fn signal(&self, signal: Signal) -> Result<(), Fault> {
         let attempted = || format!("send signal {} to the node {}", signal.as_raw(), self.name);
-        let pid = self.pid().and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw);
-        let pid = pid.ok_or_else(|| Fault::other(attempted(), "it does not run"))?;
+        let pid = self.kernel_pid().ok_or_else(|| Fault::other(attempted(), "it does not run"))?;
         kill_process(pid, signal).map_err(|error| Fault::other(attempted(), error))
     }
 
+    fn kernel_pid(&self) -> Option<Pid> {
+        self.pid().and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw)
+    }
+
     fn not_ready(&self, reason: String) -> Fault {
-        let text = std::fs::read_to_string(&self.log).unwrap_or_default();
-        let lines: Vec<&str> = text.lines().collect();
-        let from = lines.len().saturating_sub(LOG_LINES_TOLD);
-        let mut fault = Fault::other(format!("run the node {}", self.name), reason);
-        fault.details = lines[from..].iter().map(|line| (*line).to_owned()).collect();
-        fault.hint(format!("Read its log: {}", self.log.display()))
+        self.watch.with_log(Fault::other(format!("run the node {}", self.name), reason), &self.log)
     }
 }

@@ -1,0 +1,91 @@
+//! Notices when a node of a local cluster crashes, and builds the errors about nodes from their logs.
+//!
+//! It works without access to the cluster, so it can run beside a benchmark that kills and restarts nodes on purpose.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
+
+use crate::exit::Exit;
+use crate::fault::Fault;
+
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+const LOG_LINES_TOLD: usize = 12;
+
+/// The nodes that should be running. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Watch {
+    nodes: Arc<Mutex<Vec<Weak<Watched>>>>,
+    /// Whether the logs are deleted when the command ends.
+    is_temporary: bool,
+}
+
+/// A node process that should be running.
+#[derive(Debug)]
+pub(super) struct Watched {
+    pub(super) name: String,
+    pub(super) pid: Pid,
+    pub(super) log: PathBuf,
+}
+
+impl Watch {
+    pub(super) fn new(is_temporary: bool) -> Self {
+        Self { nodes: Arc::default(), is_temporary }
+    }
+
+    /// Watches a process until the result is dropped. Drop it before the process is stopped or killed on purpose.
+    pub(super) fn add(&self, node: Watched) -> Arc<Watched> {
+        let node = Arc::new(node);
+        let mut nodes = self.nodes();
+        nodes.retain(|node| node.strong_count() > 0);
+        nodes.push(Arc::downgrade(&node));
+        node
+    }
+
+    /// Waits until a watched process has ended.
+    pub(crate) async fn first_crash(&self) -> Fault {
+        loop {
+            if let Some(fault) = self.nodes().iter().find_map(|node| self.crash_of(&*node.upgrade()?)) {
+                return fault;
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// Adds the last lines of a log to an error. It names the file only if that still exists after this command.
+    pub(super) fn with_log(&self, mut fault: Fault, log: &Path) -> Fault {
+        let text = std::fs::read_to_string(log).unwrap_or_default();
+        let lines: Vec<&str> = text.lines().collect();
+        let from = lines.len().saturating_sub(LOG_LINES_TOLD);
+        fault.details = lines[from..].iter().map(|line| (*line).to_owned()).collect();
+        match (self.is_temporary, lines.is_empty()) {
+            (false, _) => fault.hint(format!("Read its log: {}", log.display())),
+            (true, false) => fault.hint("Read the last lines of its log, above."),
+            (true, true) => fault,
+        }
+    }
+
+    fn crash_of(&self, node: &Watched) -> Option<Fault> {
+        // With NOWAIT, the process keeps its id, and its owner can still collect the exit status.
+        let peek = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+        let end = waitid(WaitId::Pid(node.pid), peek).ok()??;
+        let how = match end.terminating_signal() {
+            Some(signal) => format!("it was killed by signal {signal}"),
+            None => format!("it exited with code {}", end.exit_status()?),
+        };
+        let fault = Fault::new(Exit::OTHER, "node_ended", format!("run the node {}: {how}", node.name));
+        // The log says nothing about this signal.
+        if end.terminating_signal() == Some(Signal::KILL.as_raw()) {
+            return Some(
+                fault.hint("If you did not kill it, check whether the machine ran out of memory: dmesg | tail"),
+            );
+        }
+        Some(self.with_log(fault, &node.log))
+    }
+
+    fn nodes(&self) -> MutexGuard<'_, Vec<Weak<Watched>>> {
+        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

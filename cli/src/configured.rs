@@ -47,6 +47,6 @@ impl Configured {
 
 /// Reads `KEY=VALUE`.
 pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
-    let (key, value) = text.split_once('=').ok_or("write it as key=value, for example node.name=n2")?;
+    let (key, value) = text.split_once('=').ok_or("write it as key=value, for example retention.jobs=1000")?;
     Ok((key.to_owned(), value.to_owned()))
 }

@@ -69,7 +69,8 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
     refuse_other_profile(session)?;
     let nodes = arguments.nodes;
     if let Some(voters) = arguments.voters.filter(|voters| *voters > nodes) {
-        return Err(Fault::usage(format!("start a cluster: {voters} of {nodes} nodes can't vote")));
+        let message = format!("start a cluster: {voters} voters need at least {voters} nodes, not {nodes}");
+        return Err(Fault::usage(message).hint(format!("Run again with --nodes {voters}, or leave out --voters.")));
     }
     let starting = Starting::begin()?;
     refuse_second()?;

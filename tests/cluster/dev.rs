@@ -98,6 +98,27 @@ async fn dev_names_the_directory_that_it_cannot_create() {
 }
 
 #[tokio::test]
+async fn a_node_that_does_not_start_points_to_its_log_only_if_the_log_stays() {
+    let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    for (directory, stays) in [(&[][..], false), (&["--data-dir", data.path().to_str().unwrap()], true)] {
+        let arguments = [&["dev", "--set", "retention.jobs=many"], directory].concat();
+        let refused = quorla(&arguments, state.path()).output().await.unwrap();
+        let said = String::from_utf8_lossy(&refused.stderr);
+        assert!(said.contains("retention.jobs must be a whole number"), "{said}");
+        assert_eq!(said.contains("n1/node.log"), stays, "{said}");
+    }
+}
+
+#[tokio::test]
+async fn dev_suggests_more_nodes_if_there_are_too_few_for_its_voters() {
+    let state = tempfile::tempdir().unwrap();
+    let refused = quorla(&["dev", "--voters", "3"], state.path()).output().await.unwrap();
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(2), "{said}");
+    assert!(said.contains("Run again with --nodes 3"), "{said}");
+}
+
+#[tokio::test]
 async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     for has_cluster in [false, true] {

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use clap::Args;
 use quorla_client::clock::Stopwatch;
-use quorla_client::{Client, Removal, RemovalTerms};
+use quorla_client::{Client, MemberView, Removal, RemovalTerms};
 
+use crate::cluster::votes;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::key;
@@ -52,6 +53,13 @@ pub(super) async fn run(remove: Remove, session: &Session, output: &Output) -> R
             "quorla: its key is refused; the rest of the removal continues by itself, see `quorla cluster members`",
         );
     }
+    if removal.votes
+        && !removal.replaced
+        && let Ok(view) = client.members().await
+        && !survives_a_failure(&view.members, &removal.node)
+    {
+        output.say(format!("warning: without {}, the cluster stops if one more voter fails; add a node", removal.node));
+    }
     printed(output, &document(&removal), Exit::OK)
 }
 
@@ -64,6 +72,13 @@ async fn is_forgotten(client: &Client, node: &str) -> Result<bool, Fault> {
         tokio::time::sleep(LOOK_EVERY).await;
     }
     Ok(false)
+}
+
+/// Whether the voters other than `removed` keep a majority if one more of them fails.
+fn survives_a_failure(members: &[MemberView], removed: &str) -> bool {
+    let voters = members.iter().filter(|member| votes(member) && member.node != removed);
+    let majority = voters.clone().count() / 2 + 1;
+    voters.filter(|voter| voter.up).count() > majority
 }
 
 fn document(removal: &Removal) -> Document {
@@ -79,4 +94,25 @@ fn document(removal: &Removal) -> Document {
         },
     );
     Document { json: json(removal), table, ids: vec![removal.node.clone()] }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorla_client::MemberRole;
+
+    use super::{MemberView, survives_a_failure};
+
+    fn member(node: &str, role: MemberRole, up: bool) -> MemberView {
+        let node = node.to_owned();
+        MemberView { node, role, storage: None, lag: None, stalled_ms: None, reachable: up, up, wish: None }
+    }
+
+    #[test]
+    fn only_remaining_voters_that_are_up_help_to_survive_a_failure() {
+        for (up, down, survives) in [(1, 0, false), (2, 0, false), (3, 0, true), (4, 0, true), (3, 1, false)] {
+            let mut members = vec![member("removed", MemberRole::Voter, true), member("w", MemberRole::Worker, true)];
+            members.extend((0..up + down).map(|number| member("other", MemberRole::Voter, number < up)));
+            assert_eq!(survives_a_failure(&members, "removed"), survives, "{up} up, {down} down");
+        }
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 
+use clap::error::{ContextKind, ErrorKind};
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::agent::AgentCommand;
@@ -56,7 +57,7 @@ const EVERY: &str = "Global options (quorla --help has the details)";
                   --timeout   30s if the cluster does not answer; no limit for commands that wait\n\n\
                   Exit codes: 0 ok, 1 other failure, 2 usage, 3 not found, 4 denied, 5 conflict, 6 unreachable or no \
                   quorum, 7 wait timed out, 8 over a limit, 9 outcome unknown, 10 job failed, 11 job cancelled, \
-                  12 deadline passed, 130 interrupted. `job run`, `call` and `step` pass the job's own code through."
+                  12 deadline passed, 130 interrupted. `job run`, `call` and `step` pass the job's own code through, and exit with 125 if they fail themselves."
 )]
 pub(crate) struct Cli {
     /// Profile of the cluster to use
@@ -180,9 +181,28 @@ pub(crate) struct Completion {
 
 impl Cli {
     /// Parses a command line. Its first word is the name of the program.
-    pub(crate) fn read(words: impl IntoIterator<Item = impl Into<OsString> + Clone>) -> Result<Self, clap::Error> {
-        Self::from_arg_matches_mut(&mut with_negative_values(Self::command()).try_get_matches_from(words)?)
+    pub(crate) fn read(words: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
+        let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+        let matches = with_negative_values(Self::command()).try_get_matches_from(&words);
+        Self::from_arg_matches_mut(&mut matches.map_err(|error| refusal_of_value(&words, &error).unwrap_or(error))?)
     }
+}
+
+/// clap takes the `-5s` of `--delay -5s` for the unknown flag `-5`. This passes such a word to the option before it, and
+/// returns the error about an invalid value that follows from it. `None` if there is no such word or error.
+fn refusal_of_value(words: &[OsString], error: &clap::Error) -> Option<clap::Error> {
+    let unknown =
+        error.get(ContextKind::InvalidArg).filter(|_| error.kind() == ErrorKind::UnknownArgument)?.to_string();
+    if !matches!(unknown.as_bytes(), [b'-', b'0'..=b'9']) {
+        return None;
+    }
+    let (at, joined) = words.windows(2).enumerate().find_map(|(at, pair)| {
+        let (option, value) = (pair[0].to_str()?, pair[1].to_str()?);
+        let lacks_value = (option.starts_with("--") && !option.contains('=')) || matches!(option.as_bytes(), [b'-', _]);
+        (lacks_value && value.starts_with(&unknown)).then(|| (at, format!("{option}={value}")))
+    })?;
+    let words = [&words[..at], &[joined.into()], &words[at + 2..]].concat();
+    Cli::command().try_get_matches_from(words).err().filter(|error| error.kind() == ErrorKind::ValueValidation)
 }
 
 #[cfg(test)]
@@ -246,6 +266,22 @@ mod tests {
             ("quorla job logs 3f2k --tail -5", "write a whole number without a sign, such as 3"),
             ("quorla definition info nightly -1", "write a whole number without a sign, such as 3"),
             ("quorla job submit --name -1 -- true", "unexpected argument '-1'"),
+        ] {
+            let said = Cli::read(words(line)).unwrap_err().to_string();
+            assert!(said.contains(advice), "{line}: {said}");
+        }
+    }
+
+    #[test]
+    fn a_negative_value_with_a_unit_gets_the_advice_of_its_option() {
+        for (line, advice) in [
+            ("quorla job submit --delay -5s -- true", "\"-5s\" is not a duration"),
+            ("quorla job submit --memory -10GiB -- true", "\"-10GiB\" is not a size"),
+            ("quorla job list --since -1h", "write an age (90s, 2h)"),
+            ("quorla job submit --wait -5s -- true", "unexpected argument '-5'"),
+            ("quorla job submit --memory=1GiB -1 -- true", "unexpected argument '-1'"),
+            ("quorla job submit -p5 -1 -- true", "unexpected argument '-1'"),
+            ("quorla job submit --delay --wait -- true", "a value is required for '--delay"),
         ] {
             let said = Cli::read(words(line)).unwrap_err().to_string();
             assert!(said.contains(advice), "{line}: {said}");

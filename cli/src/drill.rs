@@ -218,5 +218,8 @@ pub(crate) async fn hurt_leader(
         return Ok(Exit::OK);
     }
     let message = format!("{} under load: a check failed", harm.attempt());
-    Err(Fault::new(Exit::OTHER, "drill_failed", message).hint("See the rows marked FAILED."))
+    Err(Fault::new(Exit::OTHER, "drill_failed", message).hint(match target {
+        Target::Dev(_) => "See the rows marked FAILED, and the nodes' logs.",
+        Target::Own(_) => "See the rows marked FAILED.",
+    }))
 }

@@ -24,8 +24,7 @@ pub(crate) async fn run<T>(
     }
     let watch = cluster.watch();
     let result = tokio::select! {
-        result = work(&mut cluster) => Some(result),
-        crash = watch.first_crash() => Some(Err(crash)),
+        result = watch.guard(work(&mut cluster)) => Some(result),
         () = stop.asked() => None,
     };
     // The result is valid even if a node does not stop in time.

@@ -87,5 +87,5 @@ async fn a_drill_fails_if_a_node_is_killed_from_outside() {
 #[tokio::test]
 async fn a_drill_fails_if_a_node_exits_and_names_no_deleted_log() {
     let said = crash_a_node(Signal::QUIT).await;
-    assert!(said.contains("run the node n3: it exited with code 0") && !said.contains("node.log"), "{said}");
+    assert!(said.contains("run the node n3: it exited unexpectedly") && !said.contains("node.log"), "{said}");
 }

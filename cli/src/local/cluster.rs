@@ -73,8 +73,7 @@ impl Cluster {
         let mut cluster = Self::prepare(settings, watch.clone())?;
         let not_started = tokio::select! {
             () = interrupted => Ok(None),
-            crash = watch.first_crash() => Err(crash),
-            formed = cluster.form() => match formed {
+            formed = watch.guard(cluster.form()) => match formed {
                 Ok(()) => return Ok(Some(cluster)),
                 Err(fault) => Err(fault),
             },
@@ -85,7 +84,7 @@ impl Cluster {
     }
 
     /// Starts an empty cluster with the same settings in a new subdirectory. Its files are removed only with this cluster's,
-    /// because removing them would slow the disk down. Both clusters have the same [`Watch`].
+    /// because removing them would slow the disk down. This cluster's watch also notices a crash in the new one.
     pub(crate) async fn start_another(&self) -> Result<Self, Fault> {
         let directory = tempfile::Builder::new().prefix("new-").tempdir_in(self.directory());
         let directory = directory.map_err(|error| Fault::other("create a directory for a new cluster", error))?;
@@ -128,7 +127,7 @@ impl Cluster {
         let process = |member: &super::identities::Member| {
             let mut process = NodeProcess::new(&member.name, &member.directory, binary.clone());
             process.environment(settings.environment.clone());
-            process.watch(watch.clone());
+            process.set_watch(watch.clone());
             process.overrides(settings.overrides.clone());
             process
         };

@@ -80,7 +80,7 @@ impl NodeProcess {
     }
 
     /// Sets the watch that notices a crash of this node.
-    pub(super) fn watch(&mut self, watch: Watch) {
+    pub(super) fn set_watch(&mut self, watch: Watch) {
         self.watch = watch;
     }
 

@@ -1,8 +1,9 @@
 //! Notices when a node of a local cluster crashes, and builds the errors about nodes from their logs.
 //!
-//! It works without access to the cluster, so it can run beside a benchmark that kills and restarts nodes on purpose.
+//! It does not borrow the cluster, so a benchmark can kill and restart nodes meanwhile.
 
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -44,13 +45,17 @@ impl Watch {
         node
     }
 
-    /// Waits until a watched process has ended.
-    pub(crate) async fn first_crash(&self) -> Fault {
+    /// Runs `work`, and fails as soon as a watched process has ended. That error replaces the result of the work.
+    pub(crate) async fn guard<T>(&self, work: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
+        let mut work = pin!(work);
         loop {
-            if let Some(fault) = self.nodes().iter().find_map(|node| self.crash_of(&*node.upgrade()?)) {
-                return fault;
+            let ended = tokio::time::timeout(LOOK_EVERY, &mut work).await;
+            if let Some(crash) = self.nodes().iter().find_map(|node| self.crash_of(&*node.upgrade()?)) {
+                return Err(crash);
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            if let Ok(result) = ended {
+                return result;
+            }
         }
     }
 
@@ -73,10 +78,10 @@ impl Watch {
         let end = waitid(WaitId::Pid(node.pid), peek).ok()??;
         let how = match end.terminating_signal() {
             Some(signal) => format!("it was killed by signal {signal}"),
-            None => format!("it exited with code {}", end.exit_status()?),
+            None => format!("it exited unexpectedly, with code {}", end.exit_status()?),
         };
         let fault = Fault::new(Exit::OTHER, "node_ended", format!("run the node {}: {how}", node.name));
-        // The log says nothing about this signal.
+        // A process can't log SIGKILL, so its log would not help.
         if end.terminating_signal() == Some(Signal::KILL.as_raw()) {
             return Some(
                 fault.hint("If you did not kill it, check whether the machine ran out of memory: dmesg | tail"),

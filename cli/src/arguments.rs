@@ -184,13 +184,13 @@ impl Cli {
     pub(crate) fn read(words: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
         let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
         let matches = with_negative_values(Self::command()).try_get_matches_from(&words);
-        Self::from_arg_matches_mut(&mut matches.map_err(|error| refusal_of_value(&words, &error).unwrap_or(error))?)
+        Self::from_arg_matches_mut(&mut matches.map_err(|error| negative_value_error(&words, &error).unwrap_or(error))?)
     }
 }
 
-/// clap takes the `-5s` of `--delay -5s` for the unknown flag `-5`. This passes such a word to the option before it, and
-/// returns the error about an invalid value that follows from it. `None` if there is no such word or error.
-fn refusal_of_value(words: &[OsString], error: &clap::Error) -> Option<clap::Error> {
+/// clap takes the `-5s` of `--delay -5s` for the unknown flag `-5`. This parses the words again with `--delay=-5s`, and returns
+/// the error about an invalid value. `None` if there is no such word, or no such error.
+fn negative_value_error(words: &[OsString], error: &clap::Error) -> Option<clap::Error> {
     let unknown =
         error.get(ContextKind::InvalidArg).filter(|_| error.kind() == ErrorKind::UnknownArgument)?.to_string();
     if !matches!(unknown.as_bytes(), [b'-', b'0'..=b'9']) {

@@ -58,7 +58,10 @@ pub(super) async fn run(remove: Remove, session: &Session, output: &Output) -> R
         && let Ok(view) = client.members().await
         && !survives_a_failure(&view.members, &removal.node)
     {
-        output.say(format!("warning: without {}, the cluster stops if one more voter fails; add a node", removal.node));
+        output.say(format!(
+            "warning: without {}, the cluster has no voter to spare; add a node, or restart voters that are down",
+            removal.node
+        ));
     }
     printed(output, &document(&removal), Exit::OK)
 }

@@ -57,7 +57,8 @@ const EVERY: &str = "Global options (quorla --help has the details)";
                   --timeout   30s if the cluster does not answer; no limit for commands that wait\n\n\
                   Exit codes: 0 ok, 1 other failure, 2 usage, 3 not found, 4 denied, 5 conflict, 6 unreachable or no \
                   quorum, 7 wait timed out, 8 over a limit, 9 outcome unknown, 10 job failed, 11 job cancelled, \
-                  12 deadline passed, 130 interrupted. `job run`, `call` and `step` pass the job's own code through, and exit with 125 if they fail themselves."
+                  12 deadline passed, 130 interrupted. `job run`, `call` and `step` pass the job's own code through, \
+                  and exit with 125 if they fail themselves."
 )]
 pub(crate) struct Cli {
     /// Profile of the cluster to use
@@ -259,22 +260,27 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_negative_number_is_a_value_only_where_a_number_is_expected() {
-        for (line, advice) in [
-            ("quorla job submit --priority -1 -- true", "write a whole number from 0 to 100"),
-            ("quorla job logs 3f2k --tail -5", "write a whole number without a sign, such as 3"),
-            ("quorla definition info nightly -1", "write a whole number without a sign, such as 3"),
-            ("quorla job submit --name -1 -- true", "unexpected argument '-1'"),
-        ] {
+    /// Each command line must be refused with an error that contains the advice beside it.
+    fn check_refused(rows: &[(&str, &str)]) {
+        for (line, advice) in rows {
             let said = Cli::read(words(line)).unwrap_err().to_string();
             assert!(said.contains(advice), "{line}: {said}");
         }
     }
 
     #[test]
+    fn a_negative_number_is_a_value_only_where_a_number_is_expected() {
+        check_refused(&[
+            ("quorla job submit --priority -1 -- true", "write a whole number from 0 to 100"),
+            ("quorla job logs 3f2k --tail -5", "write a whole number without a sign, such as 3"),
+            ("quorla definition info nightly -1", "write a whole number without a sign, such as 3"),
+            ("quorla job submit --name -1 -- true", "unexpected argument '-1'"),
+        ]);
+    }
+
+    #[test]
     fn a_negative_value_with_a_unit_gets_the_advice_of_its_option() {
-        for (line, advice) in [
+        check_refused(&[
             ("quorla job submit --delay -5s -- true", "\"-5s\" is not a duration"),
             ("quorla job submit --memory -10GiB -- true", "\"-10GiB\" is not a size"),
             ("quorla job list --since -1h", "write an age (90s, 2h)"),
@@ -282,10 +288,7 @@ mod tests {
             ("quorla job submit --memory=1GiB -1 -- true", "unexpected argument '-1'"),
             ("quorla job submit -p5 -1 -- true", "unexpected argument '-1'"),
             ("quorla job submit --delay --wait -- true", "a value is required for '--delay"),
-        ] {
-            let said = Cli::read(words(line)).unwrap_err().to_string();
-            assert!(said.contains(advice), "{line}: {said}");
-        }
+        ]);
     }
 
     #[test]

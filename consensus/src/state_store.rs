@@ -23,7 +23,6 @@ use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 mod apply;
 mod checksums;
-mod collected;
 mod content_hash;
 mod database;
 mod error;

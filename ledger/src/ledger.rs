@@ -62,7 +62,7 @@ pub struct Entry<'p> {
 pub struct Applied {
     /// One for each command, in order.
     pub replies: Vec<Reply>,
-    /// Records to put or delete, in key order; all of them or none may become durable.
+    /// Records to put or delete; all of them or none may become durable.
     pub changes: Changes,
     /// The chain after this entry.
     pub hash: ChainHash,

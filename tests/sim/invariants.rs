@@ -118,9 +118,9 @@ pub(super) struct Committed {
     pub(super) done: Vec<(Command, Reply)>,
     pub(super) page: Option<EventPage>,
     pub(super) event_next: u64,
-    /// Job records as the entry left them, by key.
+    /// Job records as the entry left them.
     pub(super) jobs: Vec<JobRecord>,
-    /// Node records as the entry left them, by id.
+    /// Node records as the entry left them.
     pub(super) nodes: Vec<NodeRecord>,
     /// States of functions that it recorded.
     pub(super) states: Vec<StateRecord>,

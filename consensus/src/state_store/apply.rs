@@ -14,7 +14,6 @@ use quorla_ledger::ledger::Divergence;
 use quorla_ledger::{Applied as LedgerApplied, Changes, Entry as LedgerEntry};
 use tokio::time::Instant;
 
-use super::collected::Collected;
 use super::database::Applied;
 use super::stored::StoredRecords;
 use super::{Hot, Shared};
@@ -59,7 +58,7 @@ impl Shared {
     }
 
     /// Returns what the entry did, and the encoded [`Applied`] after it.
-    fn apply_to_hot(&self, entry: Entry, collected: &Collected) -> io::Result<(Done, Vec<u8>)> {
+    fn apply_to_hot(&self, entry: Entry, collected: &Changes) -> io::Result<(Done, Vec<u8>)> {
         let mut hot = self.hot();
         let done = match entry.payload {
             EntryPayload::Blank => Done::default(),
@@ -73,7 +72,7 @@ impl Shared {
         Ok((done, codec::encode(&Applied { log_id: hot.applied, membership: &hot.membership })?))
     }
 
-    fn apply_batch(&self, index: u64, payload: &Payload, hot: &mut Hot, collected: &Collected) -> io::Result<Done> {
+    fn apply_batch(&self, index: u64, payload: &Payload, hot: &mut Hot, collected: &Changes) -> io::Result<Done> {
         let batch = Batch::parse(&payload.0).map_err(|error| self.refuse_batch(index, error))?;
         let applied = self.run_ledger(&LedgerEntry { index, batch }, hot, collected)?;
         self.heed_signals(index, &applied)?;
@@ -83,7 +82,7 @@ impl Shared {
         Ok(Done { changes: applied.changes, replies: Replies(applied.replies), wants_content_hash })
     }
 
-    fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot, collected: &Collected) -> io::Result<LedgerApplied> {
+    fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot, collected: &Changes) -> io::Result<LedgerApplied> {
         let Hot { ledger, database, newest_requests, .. } = hot;
         let records = StoredRecords::new(database.rocks(), collected, self.options.group, newest_requests);
         let outcome = catch_unwind(AssertUnwindSafe(|| ledger.apply(entry, &records)));

@@ -11,7 +11,6 @@ use quorla_ledger::{Change, Changes};
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
-use super::collected::{Collected, Size};
 use super::first_keys::FirstKeys;
 use super::{StateError, StateOptions};
 use crate::codec;
@@ -44,6 +43,9 @@ const FILE_BYTES: u64 = 4 << 20;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// What a record takes in a batch besides its ledger key and its value, at most: kind, group and two lengths.
 const RECORD_BYTES_MORE: usize = 13;
+/// The memory limit for collected changes. Writing them briefly takes as much again. Their benefit is that a record is written
+/// once, however often it changed.
+const COLLECTED_BYTES_MAX: usize = 3 << 20;
 const GENERATION: &str = "generation-";
 const CURRENT_STATE: &str = "CURRENT_STATE";
 /// RocksDB's own file. If it is missing, RocksDB creates an empty database.
@@ -69,7 +71,7 @@ pub(crate) struct StateDb {
     /// `None` only while it is being dropped.
     rocks: Option<DB>,
     /// Changes that are not yet written to `rocks`. The lock is held while they are written, so later ones can't overtake them.
-    collected: Mutex<Collected>,
+    collected: Mutex<Changes>,
     /// What RocksDB said when a write failed.
     failed_write: OnceLock<String>,
     pub(super) group: GroupId,
@@ -99,36 +101,34 @@ impl StateDb {
         self.doomed.store(true, Ordering::Release);
     }
 
-    pub(super) fn collected(&self) -> MutexGuard<'_, Collected> {
+    pub(super) fn collected(&self) -> MutexGuard<'_, Changes> {
         self.collected.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Stores the changes of an entry together with its encoded [`Applied`] (R4). With `may_collect`, they stay in memory if
     /// there is room. Otherwise they are written now, after all earlier ones. Only one thread at a time may call this.
     pub(super) fn store(&self, changes: &Changes, applied: &[u8], may_collect: bool) -> Result<(), StateError> {
-        let all = changes.iter().chain([(keys::APPLIED.as_slice(), Some(applied))]);
-        let size =
-            Size { records: changes.iter().len() + 1, bytes: changes.bytes() + keys::APPLIED.len() + applied.len() };
+        let applied_change = (keys::APPLIED.as_slice(), Some(applied));
         let mut collected = self.collected();
         self.refuse_after_failure()?;
-        if may_collect && collected.has_room_for(size) {
-            all.for_each(|change| collected.add(change));
+        if may_collect && collected.memory_bytes() + changes.memory_bytes() + applied.len() <= COLLECTED_BYTES_MAX {
+            changes.iter().chain([applied_change]).for_each(|change| collected.add(change));
             return Ok(());
         }
         self.write_and_clear(&mut collected)?;
         // New views need the lock, and should not wait for this write.
         drop(collected);
-        self.write(all, size)
+        self.write(changes, Some(applied_change))
     }
 
     pub(super) fn write_collected(&self) -> Result<(), StateError> {
         self.write_and_clear(&mut self.collected())
     }
 
-    fn write_and_clear(&self, collected: &mut Collected) -> Result<(), StateError> {
-        if collected.size().records > 0 {
+    fn write_and_clear(&self, collected: &mut Changes) -> Result<(), StateError> {
+        if collected.record_count() > 0 {
             self.refuse_after_failure()?;
-            self.write(collected.sorted(), collected.size())?;
+            self.write(collected, None)?;
             collected.clear();
         }
         Ok(())
@@ -139,10 +139,13 @@ impl StateDb {
         self.failed_write.get().map_or(Ok(()), |reason| Err(StateError::rocks("write", &self.path)(reason)))
     }
 
-    fn write<'c>(&self, changes: impl Iterator<Item = Change<'c>>, size: Size) -> Result<(), StateError> {
-        let mut batch = WriteBatch::with_capacity_bytes(size.bytes + size.records * RECORD_BYTES_MORE);
+    /// Writes one batch. It is sorted, because RocksDB inserts a key faster if it is close to the previous one.
+    fn write(&self, changes: &Changes, one_more: Option<Change<'_>>) -> Result<(), StateError> {
+        let more_bytes = one_more.map_or(0, |(key, value)| key.len() + value.map_or(0, <[u8]>::len));
+        let bytes = changes.bytes() + more_bytes + (changes.record_count() + 1) * RECORD_BYTES_MORE;
+        let mut batch = WriteBatch::with_capacity_bytes(bytes);
         let mut whole = Vec::new();
-        for (key, value) in changes {
+        for (key, value) in changes.sorted().chain(one_more) {
             keys::write_state(&mut whole, self.group, key);
             match value {
                 Some(value) => batch.put(&whole, value),
@@ -261,7 +264,7 @@ pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<Stat
     let fatal = options.fatal.clone();
     Ok(StateDb {
         rocks: Some(rocks),
-        collected: Mutex::default(),
+        collected: Mutex::new(Changes::new(rand::random(), 0)),
         failed_write: OnceLock::new(),
         group: options.group,
         path,

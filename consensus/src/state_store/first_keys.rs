@@ -59,7 +59,8 @@ impl FirstKeys {
         let mut bounds = self.lock();
         bounds.index = index;
         for (table, bound) in &mut bounds.tables {
-            let Some((put, _)) = changes.of_table(*table).find(|(_, value)| value.is_some()) else { continue };
+            let puts = changes.of_table(*table).filter_map(|(key, value)| value.map(|_| key));
+            let Some(put) = puts.min() else { continue };
             if put < bound.key.as_slice() {
                 put.clone_into(&mut bound.key);
             }
@@ -89,6 +90,15 @@ mod tests {
         first.note(1, &Changes::from_iter([(b"Q1", None), (b"Q9", Some(b""))]));
         first.raise(TABLE, 1, b"Q5".to_vec());
         assert_eq!(first.start(TABLE), b"Q5");
+    }
+
+    #[test]
+    fn the_smallest_key_that_an_entry_puts_lowers_the_start() {
+        let first = FirstKeys::default();
+        first.start(TABLE);
+        first.raise(TABLE, 0, b"Q5".to_vec());
+        first.note(1, &Changes::from_iter([(b"Q4", Some(b"")), (b"Q1", None), (b"Q3", Some(b"")), (b"Q6", Some(b""))]));
+        assert_eq!(first.start(TABLE), b"Q3");
     }
 
     /// Scans of old views and entries come in any order.

@@ -39,8 +39,8 @@ impl NewestRequests {
     /// Notes the keys of an entry's changes.
     pub(super) fn note(&mut self, changes: &Changes) {
         let known = self.above.len();
-        let newest_first = changes.of_table(Table::Requests).rev().filter_map(|(key, _)| tables::request_of(key));
-        self.above.extend(newest_first.take_while(|id| Some(*id) > self.bound));
+        let ids = changes.of_table(Table::Requests).filter_map(|(key, _)| tables::request_of(key));
+        self.above.extend(ids.filter(|id| Some(*id) > self.bound));
         if self.above.len() == known {
             return;
         }
@@ -77,7 +77,12 @@ mod tests {
         let mut newest = NewestRequests::read(&rocks, group).unwrap();
         let known = |newest: &NewestRequests| [b"A9", b"Q3", b"Q5", b"Q6", b"Z9"].map(|id| newest.may_have(&key(id)));
         assert_eq!(known(&newest), [true, true, false, false, true]);
-        for changed in [[b"L7", b"Q4", b"Q5", b"R8"], [b"L7", b"Q1", b"R8", b"S1"], [b"L7", b"M1", b"R8", b"S1"]] {
+        for changed in [
+            [b"Q5", b"Q1", b"Q4", b"R8"],
+            [b"L7", b"Q4", b"Q5", b"R8"],
+            [b"L7", b"Q1", b"R8", b"S1"],
+            [b"L7", b"M1", b"R8", b"S1"],
+        ] {
             newest.note(&changed.iter().map(|id| (key(id), Some(Vec::new()))).collect());
             assert_eq!(known(&newest), [true, true, true, false, true]);
         }

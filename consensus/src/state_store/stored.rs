@@ -3,11 +3,10 @@
 use std::cell::RefCell;
 use std::ops::ControlFlow;
 
-use quorla_ledger::Records;
 use quorla_ledger::tables::Key;
+use quorla_ledger::{Changes, Records};
 use rocksdb::{DB, Direction};
 
-use super::collected::Collected;
 use super::newest_requests::NewestRequests;
 use super::walk::{Span, walk};
 use crate::keys::{self, GroupId};
@@ -19,7 +18,7 @@ const WALKED_KEYS_MIN: usize = 64;
 /// See the module. A failed read is kept, because the ledger can't be told.
 pub(super) struct StoredRecords<'a> {
     rocks: &'a DB,
-    collected: &'a Collected,
+    collected: &'a Changes,
     group: GroupId,
     newest_requests: &'a NewestRequests,
     failed: RefCell<Option<String>>,
@@ -28,7 +27,7 @@ pub(super) struct StoredRecords<'a> {
 impl<'a> StoredRecords<'a> {
     pub(super) const fn new(
         rocks: &'a DB,
-        collected: &'a Collected,
+        collected: &'a Changes,
         group: GroupId,
         newest_requests: &'a NewestRequests,
     ) -> Self {
@@ -104,7 +103,7 @@ mod tests {
         let stored = (10..=250).filter(|number| *number != 200);
         stored.for_each(|number| rocks.put(keys::state(group, &key(number)), [number]).unwrap());
         let newest = NewestRequests::default();
-        let mut collected = Collected::default();
+        let mut collected = Changes::default();
         let changed = [(15, Some(b"newer".as_slice())), (16, None), (200, Some(b"new"))];
         changed.iter().for_each(|(number, value)| collected.add((&key(*number), *value)));
         let records = StoredRecords::new(&rocks, &collected, group, &newest);

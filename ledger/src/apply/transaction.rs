@@ -20,10 +20,10 @@ use crate::{
     units::{Bytes, Millis, to_u64},
 };
 
-/// Room for an entry's values, as a multiple of its own size. Most commands write several records.
-const VALUE_BYTES_PER_ENTRY_BYTE: usize = 4;
-/// The most room that is set aside before any value is written. A large entry mostly holds inputs, which are stored once.
-const VALUE_BYTES_RESERVED_MAX: usize = 64 << 10;
+/// Room for an entry's changes, as a multiple of its own size. Most commands write several records.
+const CHANGED_BYTES_PER_ENTRY_BYTE: usize = 5;
+/// The most room that is set aside before any record is written. A large entry mostly holds inputs, which are stored once.
+const CHANGED_BYTES_RESERVED_MAX: usize = 64 << 10;
 /// Domain of the chain's digests.
 const CHAIN_CONTEXT: &str = "quorla ledger chain v1";
 /// What the chain covers of a change besides its key and value: both lengths, and whether there is a value.
@@ -48,11 +48,13 @@ pub(crate) struct Transaction<'l, R> {
 
 impl<'l, R: Records> Transaction<'l, R> {
     pub(crate) fn new(ledger: &'l mut Ledger, records: &'l R, entry_bytes: usize) -> Self {
-        let value_bytes = (entry_bytes * VALUE_BYTES_PER_ENTRY_BYTE).min(VALUE_BYTES_RESERVED_MAX);
+        let changed_bytes = (entry_bytes * CHANGED_BYTES_PER_ENTRY_BYTE).min(CHANGED_BYTES_RESERVED_MAX);
+        // The ledger has no random numbers, but the chain changes with every entry, and is hard to guess.
+        let seed = u64::from_le_bytes(*ledger.meta.chain.0.first_chunk().expect("a link has 32 bytes"));
         Self {
             ledger,
             records,
-            changes: Changes::with_capacity(value_bytes),
+            changes: Changes::new(seed, changed_bytes),
             touched: 0,
             events: Vec::new(),
             signals: Signals { content_hash_wanted: false, divergence: None, unknown_version: None },
@@ -135,14 +137,14 @@ impl<'l, R: Records> Transaction<'l, R> {
     /// Stores a record, and returns its size.
     pub(crate) fn put<T: Serialize>(&mut self, key: Key, record: T) -> Bytes {
         self.touched += 1;
-        self.changes.put_encoded(key, &Stored::V1(record))
+        self.changes.put_encoded(&key, &Stored::V1(record))
     }
 
     /// Stores how far a live array is.
     pub(crate) fn put_progress(&mut self, array: JobId) {
         let progress = &self.ledger.hot.arrays.find(array).expect("the array is live").progress;
         self.touched += 1;
-        self.changes.put_encoded(tables::live_array(array), &Stored::V1(progress));
+        self.changes.put_encoded(&tables::live_array(array), &Stored::V1(progress));
     }
 
     /// Stores a key with an empty value.
@@ -152,12 +154,12 @@ impl<'l, R: Records> Transaction<'l, R> {
 
     pub(crate) fn put_bytes(&mut self, key: Key, bytes: &[u8]) {
         self.touched += 1;
-        self.changes.put(key, bytes);
+        self.changes.add((&key, Some(bytes)));
     }
 
     pub(crate) fn delete(&mut self, key: Key) {
         self.touched += 1;
-        self.changes.delete(key);
+        self.changes.add((&key, None));
     }
 
     /// A job or task that has not ended; of tasks, one that started.
@@ -225,7 +227,7 @@ impl<'l, R: Records> Transaction<'l, R> {
         self.write_events();
         let hash = self.link_chain();
         let Self { ledger, mut changes, signals, .. } = self;
-        changes.put_encoded(Key::from_slice(&META), &Stored::V1(&ledger.meta));
+        changes.put_encoded(&META, &Stored::V1(&ledger.meta));
         Applied { replies, changes, hash, event_next: ledger.meta.event_next, signals }
     }
 
@@ -246,8 +248,9 @@ impl<'l, R: Records> Transaction<'l, R> {
         let meta = &mut self.ledger.meta;
         // In one piece, for blake3 hashes many of its chunks at once.
         let mut covered = codec::encode(meta);
-        covered.reserve(self.changes.bytes() + self.changes.iter().len() * COVER_BYTES);
-        for (key, value) in self.changes.iter() {
+        covered.reserve(self.changes.bytes() + self.changes.record_count() * COVER_BYTES);
+        // R14: key order is part of the chain's format, which replicas of all versions must share.
+        for (key, value) in self.changes.sorted() {
             cover(&mut covered, key);
             cover(&mut covered, value.unwrap_or_default());
             covered.push(u8::from(value.is_some()));

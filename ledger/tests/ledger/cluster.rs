@@ -200,6 +200,20 @@ fn equal_entries_give_an_equal_chain() {
     assert_ne!(one.ledger.meta().chain, other.ledger.meta().chain);
 }
 
+/// The expected hash comes from release 0.1.0. With a different one, replicas would stop in the middle of an upgrade (R14).
+#[test]
+fn the_chain_is_the_same_in_every_version() {
+    let mut world = World::new();
+    world.run(Command::RegisterNode(RegisterNode { command_version: 1, ..registration(1, 1, slots(1)) }));
+    let submits: Vec<_> = (0..3).map(|_| world.submission(plain())).collect();
+    let cancel = Command::Cancel { request: world.request(), job: submits[1].request.id, reason: None };
+    // This entry changes its records out of key order. It also deletes one that it has put.
+    let commands: Vec<_> = submits.into_iter().rev().map(Command::Submit).chain([cancel]).collect();
+    let applied = world.apply(&commands);
+    assert_eq!(applied.replies.last(), Some(&Reply::Cancelled));
+    assert_eq!(applied.hash.to_string(), "90ea2b745b5f9e6bc9d103f173dc69f2593953076c28f857d00d457be610f6a9");
+}
+
 #[test]
 fn a_content_hash_is_asked_for() {
     let mut world = World::new();

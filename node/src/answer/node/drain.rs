@@ -124,7 +124,7 @@ impl Dispatch {
             return Ok(*id);
         }
         let error = unknown_node(attempt, name);
-        Err(match nearest(name, nodes.iter().map(|(_, known)| known.as_str())) {
+        Err(match only_nearest(name, nodes.iter().map(|(_, known)| known.as_str())) {
             Some(near) => error.hint(format!("Did you mean {near}? `quorla node list` shows the nodes.")),
             None => error,
         })
@@ -143,6 +143,13 @@ impl Dispatch {
             })
         })
     }
+}
+
+/// The nearest name, unless another one is as near. Names of nodes often differ only in a number, and a guess among those could
+/// lead someone to drain or remove the wrong node.
+fn only_nearest<'k>(name: &str, known: impl DoubleEndedIterator<Item = &'k str> + Clone) -> Option<&'k str> {
+    // Of names that are equally near, `nearest` returns the last one.
+    nearest(name, known.clone()).filter(|last| nearest(name, known.rev()) == Some(last))
 }
 
 pub(super) fn unknown_node(attempt: &str, name: &str) -> ErrorBody {
@@ -185,7 +192,16 @@ fn span(Millis(ms): Millis) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Drain, Millis, words};
+    use super::{Drain, Millis, only_nearest, words};
+
+    #[test]
+    fn a_node_is_suggested_only_if_no_other_name_is_as_near() {
+        let known = ["n1", "n2", "worker-1", "worker-2"];
+        for (name, expected) in [("n1x", Some("n1")), ("wroker-1", Some("worker-1")), ("n9", None), ("worker-3", None)]
+        {
+            assert_eq!(only_nearest(name, known.into_iter()), expected, "{name}");
+        }
+    }
 
     #[test]
     fn a_drain_says_since_when_until_when_and_why() {

@@ -61,13 +61,12 @@ impl Dispatch {
 
     fn refuse_alive(&self, attempt: &str, record: &NodeRecord) -> Result<(), ErrorBody> {
         let is_seen = self.members.borrow().iter().any(|member| member.key.0 == record.key.0);
-        let how = match (record.up, is_seen) {
-            (true, _) => "its lease holds",
-            (false, true) => "gossip saw it a moment ago",
-            (false, false) => return Ok(()),
-        };
+        if !record.up && !is_seen {
+            return Ok(());
+        }
         let name = &record.name;
-        Err(ErrorBody::new(ErrorCode::NodeIsUp, format!("{attempt}: {name} is alive: {how}")).hint(format!(
+        let message = format!("{attempt}: {name} is alive, or has only just stopped");
+        Err(ErrorBody::new(ErrorCode::NodeIsUp, message).hint(format!(
             "For a running node, use: quorla node leave {name}. If it has just stopped, try again in a few seconds. \
              If it was stolen, use --force."
         )))

@@ -119,6 +119,15 @@ async fn dev_suggests_more_nodes_if_there_are_too_few_for_its_voters() {
 }
 
 #[tokio::test]
+async fn dev_refuses_one_name_for_several_nodes() {
+    let state = tempfile::tempdir().unwrap();
+    let refused = quorla(&["dev", "--nodes", "3", "--set", "node.name=n2"], state.path()).output().await.unwrap();
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(1), "{said}");
+    assert!(said.contains("would give all 3 nodes the same name"), "{said}");
+}
+
+#[tokio::test]
 async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     for has_cluster in [false, true] {

@@ -63,6 +63,17 @@ impl Settings {
         odd_at_most(self.voters.unwrap_or(self.nodes).min(usize::from(VOTERS_MAX)))
     }
 
+    /// Refuses one name for several nodes. Each of them would start, but the cluster would never form.
+    pub(super) fn check_names(&self) -> Result<(), Fault> {
+        if self.nodes > 1 && self.overrides.iter().any(|(key, _)| key == "node.name") {
+            let reason = format!("--set node.name would give all {} nodes the same name", self.nodes);
+            return Err(
+                Fault::other("start a cluster", reason).hint("Leave it out: the nodes are named n1, n2 and so on.")
+            );
+        }
+        Ok(())
+    }
+
     /// Whether nodes with these roles are the whole cluster. A node that was stopped counts as gone until it has
     /// registered again, which is some time after it is ready.
     pub(super) fn is_complete(&self, roles: &[NodeRole]) -> bool {

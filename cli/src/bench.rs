@@ -261,6 +261,15 @@ impl BenchCommand {
         }
     }
 
+    /// The kind and duration of the load, if the workload uses these flags.
+    fn pacing(&self) -> Option<&Pacing> {
+        match self {
+            Self::Submit(arguments) | Self::Noop(arguments) | Self::Wait(arguments) => Some(&arguments.pacing),
+            Self::Process(arguments) => Some(&arguments.pacing).filter(|pacing| pacing.is_chosen()),
+            _ => None,
+        }
+    }
+
     fn settings(&self) -> Settings {
         let voters = usize::from(self.place().nodes);
         let workers = if let Self::Idle(arguments) = self { usize::from(arguments.workers) } else { 0 };
@@ -313,6 +322,9 @@ async fn measure(
     command: &BenchCommand,
     output: &Output,
 ) -> Result<Measured, Fault> {
+    if let Some(pacing) = command.pacing() {
+        pacing.announce(output);
+    }
     match command {
         BenchCommand::Submit(Paced { pacing, .. }) => submit::measure(cluster, pacing).await,
         BenchCommand::Noop(Paced { pacing, .. }) => calls::noop(cluster, pacing).await,

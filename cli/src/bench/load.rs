@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use super::seen::Seen;
 use crate::fault::Fault;
 use crate::number::between;
+use crate::output::Output;
 
 const WARM_UP: Duration = Duration::from_secs(1);
 const IN_FLIGHT_DEFAULT: u32 = 64;
@@ -69,6 +70,11 @@ impl Pacing {
     /// Whether the user selected the kind of load.
     pub(super) const fn is_chosen(&self) -> bool {
         self.in_flight.is_some() || self.rate.is_some()
+    }
+
+    /// Says how long the load will take, because it prints nothing meanwhile.
+    pub(super) fn announce(&self, output: &Output) {
+        output.say(format!("measuring for {} s, after {} s of warm-up", self.seconds, WARM_UP.as_secs()));
     }
 
     /// Runs the load after one second of warm-up.

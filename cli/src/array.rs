@@ -25,7 +25,8 @@ pub(crate) enum ArrayCommand {
     Submit(Box<submit::Submit>),
     /// Show the progress of an array
     #[command(
-        after_help = "Examples:\n  quorla array status last --watch\n  quorla job list --array last --state failed"
+        after_help = "Examples:\n  quorla array status last --watch\n  quorla job list --array last --state failed\n\n\
+                      --watch also stops when the array has ended."
     )]
     Status(status::Status),
     /// Cancel an array: waiting tasks end at once, running ones are stopped

@@ -36,6 +36,8 @@ pub(crate) enum ClusterCommand {
     /// Show leader, term, applied indexes, lag, slots and memory; works without a quorum
     #[command(
         after_help = "Examples:\n  quorla cluster status\n  quorla cluster status --watch\n  quorla cluster status -o json\n\n\
+                            For the other nodes, APPLIED is the last entry that they have stored. It and LAG can be a \
+                            quarter of a second old, so under load they may not match the row of the node that answers.\n\n\
                             Exit code 6 when no leader is known."
     )]
     Status(Watch),

@@ -13,7 +13,7 @@ const WATCH_MS_MIN: u64 = 10;
 
 #[derive(Debug, Args)]
 pub(crate) struct Watch {
-    /// Repeat at this interval until Ctrl-C, or until an array has ended [default: 2s]
+    /// Repeat at this interval until Ctrl-C [default: 2s]
     #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true, default_missing_value = "2s",
           value_parser = pause_ms)]
     watch: Option<u64>,

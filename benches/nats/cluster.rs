@@ -1,8 +1,9 @@
 //! Three NATS servers on loopback, in a temporary directory, that sync every write.
 
+use std::fs::File;
 use std::net::TcpListener;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -15,6 +16,7 @@ const SERVERS: usize = 3;
 /// A new cluster answers once it has elected its leaders. Until then, requests are repeated.
 const TRIES: u32 = 60;
 const TRY_LASTS: Duration = Duration::from_millis(500);
+const LOG_LINES_PRINTED: usize = 12;
 
 /// Dropping it kills the servers.
 pub(crate) struct Cluster {
@@ -39,7 +41,7 @@ impl Cluster {
             });
             let file = store.with_extension("conf");
             std::fs::write(&file, format!("{configuration:#}"))?;
-            let server = Command::new(program).arg("-c").arg(file).stderr(Stdio::null()).spawn();
+            let server = Command::new(program).arg("-c").arg(file).stderr(File::create(cluster.log(number))?).spawn();
             cluster.servers.push(server.with_context(|| format!("start {}", program.display()))?);
         }
         Ok(cluster)
@@ -48,28 +50,40 @@ impl Cluster {
     /// Creates a stream with a replica on each server, for the subject of the same name. Returns the port of its leader.
     pub(crate) fn stream(&self, name: &str) -> Result<u16> {
         let stream = json!({"name": name, "subjects": [name], "storage": "file", "num_replicas": SERVERS});
-        let created = self.ask(&format!("STREAM.CREATE.{name}"), &stream)?;
-        let leader =
-            created["cluster"]["leader"].as_str().and_then(|name| name.strip_prefix('s')?.parse::<usize>().ok());
-        Ok(self.ports[leader.with_context(|| format!("the stream {name} has no leader"))?])
+        // While the servers still connect to each other, the answer may name no leader. Creating the stream again is harmless.
+        retry(|| {
+            let created = self.ask(&format!("STREAM.CREATE.{name}"), &stream)?;
+            let leader =
+                created["cluster"]["leader"].as_str().and_then(|name| name.strip_prefix('s')?.parse::<usize>().ok());
+            Ok(self.ports[leader.with_context(|| format!("the stream {name} has no leader"))?])
+        })
     }
 
     /// Creates the consumer `reader` of a stream.
     pub(crate) fn consumer(&self, stream: &str, mut configuration: Value) -> Result<()> {
         configuration["durable_name"] = json!("reader");
         let request = json!({"stream_name": stream, "config": configuration});
-        self.ask(&format!("CONSUMER.CREATE.{stream}.reader"), &request).map(drop)
+        retry(|| self.ask(&format!("CONSUMER.CREATE.{stream}.reader"), &request)).map(drop)
+    }
+
+    /// Prints the last lines of each server's log to stderr, and whether it has exited. The logs are deleted with the cluster.
+    pub(crate) fn print_diagnostics(&mut self) {
+        for number in 0..SERVERS {
+            let log = std::fs::read_to_string(self.log(number)).unwrap_or_else(|error| error.to_string());
+            let skipped = log.lines().count().saturating_sub(LOG_LINES_PRINTED);
+            log.lines().skip(skipped).for_each(|line| eprintln!("NATS server s{number}: {line}"));
+            if let Ok(Some(status)) = self.servers[number].try_wait() {
+                eprintln!("NATS server s{number} has ended ({status})");
+            }
+        }
+    }
+
+    fn log(&self, server: usize) -> PathBuf {
+        self.directory.path().join(format!("{server}.log"))
     }
 
     fn ask(&self, subject: &str, request: &Value) -> Result<Value> {
-        let ask = || Connection::ask(self.ports[0], subject, request, TRY_LASTS);
-        for _ in 1..TRIES {
-            match ask() {
-                Ok(answer) => return Ok(answer),
-                Err(_) => std::thread::sleep(TRY_LASTS / 5),
-            }
-        }
-        ask()
+        Connection::ask(self.ports[0], subject, request, TRY_LASTS)
     }
 }
 
@@ -80,6 +94,17 @@ impl Drop for Cluster {
             let _ = server.kill().and_then(|()| server.wait());
         }
     }
+}
+
+/// Repeats a request until it succeeds, at most [`TRIES`] times.
+fn retry<T>(request: impl Fn() -> Result<T>) -> Result<T> {
+    for _ in 1..TRIES {
+        match request() {
+            Ok(answer) => return Ok(answer),
+            Err(_) => std::thread::sleep(TRY_LASTS / 5),
+        }
+    }
+    request()
 }
 
 fn free_ports(count: usize) -> Result<Vec<u16>> {

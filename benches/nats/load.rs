@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
 
 use crate::cluster::Cluster;
@@ -27,8 +27,15 @@ pub(crate) fn calls(cluster: &Cluster, in_flight: u32, lasts: Duration) -> Resul
     let caller = Connection::open(jobs_port, &["caller.stored", "caller.result"])?;
     let worker = Connection::open(results_port, &["worker.>"])?;
     // The worker ends with its connection. If it fails earlier, the caller gets no result, and fails too.
-    std::thread::spawn(move || work(worker));
-    closed_loop(caller, "results", in_flight, lasts)
+    let working = std::thread::spawn(move || work(worker));
+    let measured = closed_loop(caller, "results", in_flight, lasts);
+    if measured.is_err()
+        && working.is_finished()
+        && let Ok(Err(error)) = working.join()
+    {
+        return measured.context(format!("the worker has stopped, too: {error:#}"));
+    }
+    measured
 }
 
 /// Takes calls. Writes a result for each, and acknowledges the call when the result is stored.

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use clap::Parser;
+use clap::{Parser, ValueEnum};
 use quorla_benches::rates::{bench, per_s, spread};
 
 use cluster::Cluster;
@@ -29,36 +29,65 @@ struct Arguments {
     /// Numbers of requests in flight
     #[arg(long, default_value = "1,64,256", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=4096))]
     in_flight: Vec<u32>,
+    /// Measure only this workload
+    #[arg(long)]
+    workload: Option<Workload>,
 }
 
-/// A workload: its name in `quorla bench`, and the same load for NATS.
-type Workload = (&'static str, fn(&Cluster, u32, Duration) -> Result<f64>);
-
-const WORKLOADS: [Workload; 2] = [("submit", load::submits), ("noop", load::calls)];
+#[derive(Clone, Copy, ValueEnum)]
+enum Workload {
+    /// Submits of delayed jobs
+    Submit,
+    /// Calls of a function that does nothing
+    Call,
+}
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
     println!("| workload | in flight | Quorla/s | NATS/s | Quorla / NATS | lowest and highest round |");
     println!("|---|---|---|---|---|---|");
-    for workload in WORKLOADS {
+    for workload in arguments.workload.as_ref().map_or(Workload::value_variants(), std::slice::from_ref) {
         for in_flight in &arguments.in_flight {
-            println!("{}", arguments.row(workload, *in_flight)?);
+            println!("{}", arguments.row(*workload, *in_flight)?);
         }
     }
     Ok(())
 }
 
 impl Arguments {
-    fn row(&self, (name, load): Workload, in_flight: u32) -> Result<String> {
+    fn row(&self, workload: Workload, in_flight: u32) -> Result<String> {
+        let value = workload.to_possible_value().expect("no workload is hidden");
+        let name = value.get_name();
         let (mut quorla, mut nats) = (Vec::new(), Vec::new());
-        for round in 1..=self.rounds {
-            let output = bench(&self.quorla, name, in_flight, self.seconds).output();
-            quorla.push(per_s(&output.with_context(|| format!("start {}", self.quorla.display()))?)?);
-            nats.push(load(&Cluster::start(&self.nats)?, in_flight, Duration::from_secs(self.seconds))?);
-            eprintln!("{name}, {in_flight} in flight: round {round} of {}", self.rounds);
+        for number in 1..=self.rounds {
+            let round = format!("{name}, {in_flight} in flight, round {number} of {}", self.rounds);
+            let ours = self.quorla_per_s(workload, in_flight).with_context(|| format!("measure Quorla: {round}"))?;
+            let theirs = self.nats_per_s(workload, in_flight).with_context(|| format!("measure NATS: {round}"))?;
+            eprintln!("{round}: Quorla {ours:.0}/s, NATS {theirs:.0}/s");
+            quorla.push(ours);
+            nats.push(theirs);
         }
         let ratios = quorla.iter().zip(&nats).map(|(quorla, nats)| quorla / nats).collect();
         let ([lowest, ratio, highest], [_, quorla, _], [_, nats, _]) = (spread(ratios), spread(quorla), spread(nats));
         Ok(format!("| {name} | {in_flight} | {quorla:.0} | {nats:.0} | {ratio:.2} | {lowest:.2}, {highest:.2} |"))
+    }
+
+    fn quorla_per_s(&self, workload: Workload, in_flight: u32) -> Result<f64> {
+        let name = match workload {
+            Workload::Submit => "submit",
+            Workload::Call => "noop",
+        };
+        let output = bench(&self.quorla, name, in_flight, self.seconds).output();
+        per_s(&output.with_context(|| format!("start {}", self.quorla.display()))?)
+    }
+
+    fn nats_per_s(&self, workload: Workload, in_flight: u32) -> Result<f64> {
+        let mut cluster = Cluster::start(&self.nats)?;
+        let lasts = Duration::from_secs(self.seconds);
+        let measured = match workload {
+            Workload::Submit => load::submits(&cluster, in_flight, lasts),
+            Workload::Call => load::calls(&cluster, in_flight, lasts),
+        };
+        measured.inspect_err(|_| cluster.print_diagnostics())
     }
 }

@@ -19,7 +19,8 @@ pub fn bench(quorla: &Path, workload: &str, in_flight: u32, seconds: u64) -> Com
 /// # Errors
 /// If the command has failed, or printed no rate.
 pub fn per_s(output: &Output) -> Result<f64> {
-    ensure!(output.status.success(), "quorla bench failed: {}", String::from_utf8_lossy(&output.stderr));
+    let printed = || String::from_utf8_lossy(&[output.stdout.as_slice(), &output.stderr].concat()).into_owned();
+    ensure!(output.status.success(), "quorla bench failed ({}):\n{}", output.status, printed());
     let figures: Option<serde_json::Value> = serde_json::from_slice(&output.stdout).ok();
     figures.and_then(|figures| figures["per_s"].as_f64()).context("quorla bench printed no rate")
 }

@@ -261,15 +261,6 @@ impl BenchCommand {
         }
     }
 
-    /// The kind and duration of the load, if the workload uses these flags.
-    fn pacing(&self) -> Option<&Pacing> {
-        match self {
-            Self::Submit(arguments) | Self::Noop(arguments) | Self::Wait(arguments) => Some(&arguments.pacing),
-            Self::Process(arguments) => Some(&arguments.pacing).filter(|pacing| pacing.is_chosen()),
-            _ => None,
-        }
-    }
-
     fn settings(&self) -> Settings {
         let voters = usize::from(self.place().nodes);
         let workers = if let Self::Idle(arguments) = self { usize::from(arguments.workers) } else { 0 };
@@ -322,13 +313,10 @@ async fn measure(
     command: &BenchCommand,
     output: &Output,
 ) -> Result<Measured, Fault> {
-    if let Some(pacing) = command.pacing() {
-        pacing.announce(output);
-    }
     match command {
-        BenchCommand::Submit(Paced { pacing, .. }) => submit::measure(cluster, pacing).await,
-        BenchCommand::Noop(Paced { pacing, .. }) => calls::noop(cluster, pacing).await,
-        BenchCommand::Wait(Paced { pacing, .. }) => calls::wait(cluster, pacing).await,
+        BenchCommand::Submit(Paced { pacing, .. }) => submit::measure(cluster, pacing, output).await,
+        BenchCommand::Noop(Paced { pacing, .. }) => calls::noop(cluster, pacing, output).await,
+        BenchCommand::Wait(Paced { pacing, .. }) => calls::wait(cluster, pacing, output).await,
         BenchCommand::Keys(Keys { calls, keys, in_flight, .. }) => {
             let terms = agents::Terms { calls: *calls, keys: *keys, in_flight: *in_flight };
             agents::keys(cluster, terms, output).await

@@ -32,6 +32,18 @@ async fn control_c_while_the_disk_is_measured_leaves_no_file_behind() {
 }
 
 #[tokio::test]
+async fn control_c_during_the_load_leaves_no_file_behind() {
+    let bench = ["bench", "submit", "--nodes", "1", "--rate", "1", "--seconds", "60"];
+    check(&bench, &["fdatasync", "starting", "measuring for 60 s, after 1 s of warm-up"], Signal::INT).await;
+}
+
+#[tokio::test]
+async fn bench_process_says_that_seconds_alone_are_ignored() {
+    let bench = ["bench", "process", "--nodes", "1", "--seconds", "1"];
+    check(&bench, &["spawn", "starting", "--seconds is ignored"], Signal::INT).await;
+}
+
+#[tokio::test]
 async fn control_c_while_the_nodes_start_leaves_no_file_behind() {
     check(&["demo"], &["starting 3 node processes"], Signal::INT).await;
     for drill in ["soak", "renewal", "overload", "workers"] {

@@ -21,36 +21,38 @@ use super::seen::Seen;
 use crate::fault::Fault;
 use crate::figures::{Amount, Bound};
 use crate::local::Cluster;
+use crate::output::Output;
 use crate::results::has_one_result;
 
 /// The called function.
 pub(super) const FUNCTION: &str = "bench";
 /// Duration of a call in the `wait` workload: long enough that the cluster is almost idle.
 const WAITED_FOR: Duration = Duration::from_millis(100);
+const END_TO_ANSWER: &str = "from the function's end to the answer";
 
 /// Measures calls that do nothing.
-pub(super) async fn noop(cluster: &Cluster, pacing: &Pacing) -> Result<Measured, Fault> {
+pub(super) async fn noop(cluster: &Cluster, pacing: &Pacing, output: &Output) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let term = client.status().await?.term;
-    let seen = load(cluster, pacing, Duration::ZERO).await?;
+    let seen = load(cluster, pacing, Duration::ZERO, output).await?;
     let mut measured = seen.measured("noop", "calls");
     let elections = client.status().await?.term.saturating_sub(term);
     measured.figures.aim("elections", "elections", Amount::Count(elections), Some(Bound::NONE));
     measured.figures.spread("", "a call", &seen.whole, None);
-    measured.figures.spread("known_", "from its end to the answer", &seen.part, None);
+    measured.figures.spread("known_", END_TO_ANSWER, &seen.part, None);
     Ok(measured)
 }
 
 /// Measures how soon the end of a call is known.
-pub(super) async fn wait(cluster: &Cluster, pacing: &Pacing) -> Result<Measured, Fault> {
-    let seen = load(cluster, pacing, WAITED_FOR).await?;
+pub(super) async fn wait(cluster: &Cluster, pacing: &Pacing, output: &Output) -> Result<Measured, Fault> {
+    let seen = load(cluster, pacing, WAITED_FOR, output).await?;
     let mut measured = seen.measured("wait", "ends that were waited for");
-    measured.figures.spread("", "from the end to the answer", &seen.part, None);
+    measured.figures.spread("", END_TO_ANSWER, &seen.part, None);
     Ok(measured)
 }
 
 /// Makes calls of this duration. Also measures the part of each from its end to the answer.
-async fn load(cluster: &Cluster, pacing: &Pacing, takes: Duration) -> Result<Seen, Fault> {
+async fn load(cluster: &Cluster, pacing: &Pacing, takes: Duration, output: &Output) -> Result<Seen, Fault> {
     let began = Stopwatch::start();
     let at_once = if let Shape::Closed(callers) = pacing.shape() { callers } else { SLOTS_MAX };
     let crew =
@@ -59,7 +61,7 @@ async fn load(cluster: &Cluster, pacing: &Pacing, takes: Duration) -> Result<See
     run_beside(crew, async {
         // The first call also waits for the worker to connect.
         call(client.clone(), job.clone(), began).await?;
-        pacing.run(move || call(client.clone(), job.clone(), began)).await
+        pacing.run(output, move || call(client.clone(), job.clone(), began)).await
     })
     .await
 }

@@ -20,6 +20,7 @@ use crate::output::Output;
 
 const WARM_UP: Duration = Duration::from_secs(1);
 const IN_FLIGHT_DEFAULT: u32 = 64;
+const SECONDS_DEFAULT: u32 = 10;
 
 /// Kind, rate and duration of the load.
 #[derive(Clone, Copy, Debug, Args)]
@@ -31,9 +32,9 @@ pub(super) struct Pacing {
     /// due
     #[arg(long, value_name = "N", value_parser = between::<u32>(1, 100_000))]
     rate: Option<u32>,
-    /// Seconds of load, after one second of warm-up
-    #[arg(long, default_value_t = 10, value_parser = between::<u32>(1, 3600))]
-    seconds: u32,
+    /// Seconds of load, after one second of warm-up [default: 10]
+    #[arg(long, value_parser = between::<u32>(1, 3600))]
+    seconds: Option<u32>,
 }
 
 /// The kind of load.
@@ -72,28 +73,31 @@ impl Pacing {
         self.in_flight.is_some() || self.rate.is_some()
     }
 
-    /// Says how long the load will take, because it prints nothing meanwhile.
-    pub(super) fn announce(&self, output: &Output) {
-        output.say(format!("measuring for {} s, after {} s of warm-up", self.seconds, WARM_UP.as_secs()));
+    /// Whether the user selected the duration.
+    pub(super) const fn has_seconds(&self) -> bool {
+        self.seconds.is_some()
     }
 
-    /// Runs the load after one second of warm-up.
-    pub(super) async fn run<F, C>(&self, call: F) -> Result<Seen, Fault>
+    /// Says how long the load will take, and runs it after one second of warm-up.
+    pub(super) async fn run<F, C>(&self, output: &Output, call: F) -> Result<Seen, Fault>
     where
         F: Fn() -> C + Clone + Send + Sync + 'static,
         C: Future<Output = Came> + Send + 'static,
     {
-        self.run_at_most(u64::MAX, call).await
+        self.run_at_most(u64::MAX, output, call).await
     }
 
     /// Like `run`, but ends after `calls_max` calls, including those of the warm-up.
-    pub(super) async fn run_at_most<F, C>(&self, calls_max: u64, call: F) -> Result<Seen, Fault>
+    pub(super) async fn run_at_most<F, C>(&self, calls_max: u64, output: &Output, call: F) -> Result<Seen, Fault>
     where
         F: Fn() -> C + Clone + Send + Sync + 'static,
         C: Future<Output = Came> + Send + 'static,
     {
+        let seconds = self.seconds.unwrap_or(SECONDS_DEFAULT);
+        // The load itself prints nothing.
+        output.say(format!("measuring for {seconds} s, after {} s of warm-up", WARM_UP.as_secs()));
         let warm_up = Load::start(self.shape(), calls_max, call.clone()).stop_after(WARM_UP).await?;
-        let duration = Duration::from_secs(u64::from(self.seconds));
+        let duration = Duration::from_secs(u64::from(seconds));
         Load::start(self.shape(), warm_up.calls_left, call).stop_after(duration).await
     }
 }
@@ -280,7 +284,8 @@ mod tests {
                 assert!(counted.fetch_add(1, Ordering::Relaxed) < 15);
                 async { Came::Ok(None) }
             };
-            let seen = Pacing { in_flight, rate, seconds: 3_600 }.run_at_most(15, call).await.unwrap();
+            let pacing = Pacing { in_flight, rate, seconds: Some(3_600) };
+            let seen = pacing.run_at_most(15, &Output::new(None), call).await.unwrap();
             assert_eq!((begun.load(Ordering::Relaxed), seen.calls_left), (15, 0), "{in_flight:?} {rate:?}");
         }
     }

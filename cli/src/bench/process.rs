@@ -25,10 +25,14 @@ const RATIO_GOAL: f64 = 0.7;
 
 /// Runs `jobs` jobs in batches, or one by one if `pacing` says so.
 pub(super) async fn measure(cluster: &Cluster, jobs: u32, pacing: &Pacing, output: &Output) -> Result<Measured, Fault> {
+    if pacing.has_seconds() && !pacing.is_chosen() {
+        output
+            .say(format!("--seconds is ignored without --in-flight or --rate; running {jobs} jobs, as set by --jobs"));
+    }
     let (client, mut lists) = (cluster.client().await?, Latencies::new());
     let measuring = async {
         match pacing.is_chosen() {
-            true => one_by_one(&client, pacing).await,
+            true => one_by_one(&client, pacing, output).await,
             false => in_batches(&client, jobs, output).await,
         }
     };
@@ -45,9 +49,9 @@ fn job() -> JobRequest {
     JobRequest::new([PROGRAM]).queue("bench")
 }
 
-async fn one_by_one(client: &Client, pacing: &Pacing) -> Result<Measured, Fault> {
+async fn one_by_one(client: &Client, pacing: &Pacing, output: &Output) -> Result<Measured, Fault> {
     let client = client.clone();
-    let seen = pacing.run(move || run(client.clone())).await?;
+    let seen = pacing.run(output, move || run(client.clone())).await?;
     let mut measured = seen.measured("process", "jobs");
     measured.figures.spread("", "a job", &seen.whole, None);
     Ok(measured)

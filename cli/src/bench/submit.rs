@@ -8,13 +8,15 @@ use super::measured::Measured;
 use super::seen::Seen;
 use crate::fault::Fault;
 use crate::local::Cluster;
+use crate::output::Output;
 
 const TOMORROW_MS: u64 = 24 * 60 * 60 * 1000;
 
-pub(super) async fn measure(cluster: &Cluster, pacing: &Pacing) -> Result<Measured, Fault> {
+pub(super) async fn measure(cluster: &Cluster, pacing: &Pacing, output: &Output) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let job = tomorrow(&client);
-    let seen = pacing.run_at_most(jobs_left(&client).await?, move || submit(client.clone(), job.clone())).await?;
+    let submits_max = jobs_left(&client).await?;
+    let seen = pacing.run_at_most(submits_max, output, move || submit(client.clone(), job.clone())).await?;
     let mut measured = report("submit", &seen, seen.whole.count() > 0)?;
     let (per_s, p50_ms) = goals(pacing.shape());
     measured.per_s_goal = per_s;

@@ -9,6 +9,8 @@ use serde_json::{Map, Value};
 use crate::latencies::Latencies;
 use crate::output::{Document, Table};
 
+/// The columns of a table of results. `EXPECTED` holds a required value or a goal.
+pub(crate) const COLUMNS: [&str; 4] = ["WHAT", "IS", "EXPECTED", "VERDICT"];
 /// The quantiles to report for a distribution.
 const QUANTILES: [(&str, f64); 4] = [("p50", 0.5), ("p99", 0.99), ("p999", 0.999), ("max", 1.0)];
 
@@ -104,7 +106,7 @@ impl Figures {
     /// All figures as a document with this name.
     pub(crate) fn document(mut self, name: &str) -> Document {
         self.field("holds", self.holds);
-        let mut table = Table::new(["WHAT", "IS", "MUST BE", "VERDICT"]);
+        let mut table = Table::new(COLUMNS);
         self.rows.into_iter().for_each(|row| table.row(row));
         Document { json: Value::Object(self.fields), table, ids: vec![name.to_owned()] }
     }

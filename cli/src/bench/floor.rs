@@ -31,8 +31,8 @@ impl Floor {
     /// The description in tables.
     pub(super) const fn words(&self) -> &'static str {
         match self {
-            Self::Fdatasync(_) => "the machine's own: 4 KiB appended and synced",
-            Self::Spawn => "the machine's own: /bin/true, two threads",
+            Self::Fdatasync(_) => "without a cluster: appends of 4 KiB with fdatasync",
+            Self::Spawn => "without a cluster: /bin/true in two threads",
         }
     }
 

@@ -44,7 +44,7 @@ pub(super) async fn measure(
 ) -> Result<Measured, Fault> {
     cluster.client().await?.run(JobRequest::new(["echo", "hi"])).await?;
     let first_job = since.elapsed();
-    output.say(format!("letting it rest for {} s, then looking for {seconds} s", SETTLES.as_secs()));
+    output.say(format!("waiting for {} s, then measuring for {seconds} s", SETTLES.as_secs()));
     tokio::time::sleep(SETTLES).await;
     let (before, window) = (processor_times(cluster)?, Stopwatch::start());
     tokio::time::sleep(Duration::from_secs(u64::from(seconds))).await;

@@ -62,7 +62,8 @@ impl Seen {
         }
         figures.must("errors", "failed", Amount::Count(self.failed), Bound::NONE);
         if let Some(fault) = &self.first_fault {
-            figures.words("the first failure", &fault.message);
+            figures.field("first_error", fault.message.as_str());
+            figures.words("the first error", &fault.message);
         }
         measured
     }
@@ -83,7 +84,9 @@ mod tests {
         seen.count(Duration::from_millis(1), Err(Fault::other("call", "nobody answers")));
         let figures = seen.measured("calls", "calls").figures;
         assert!(!figures.holds());
-        assert!(figures.document("calls").table.render(false, false).contains("call: nobody answers"));
+        let document = figures.document("calls");
+        assert!(document.table.render(false, false).contains("call: nobody answers"));
+        assert_eq!(document.json["first_error"], "call: nobody answers");
     }
 
     #[test]

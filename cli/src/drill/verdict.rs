@@ -7,6 +7,7 @@ use super::judge::Judged;
 use super::kill::Killed;
 use super::probe::Outages;
 use super::replicas::equal;
+use crate::figures::COLUMNS;
 use crate::output::{Document, Table, span};
 
 /// Goal for the longest outage of submits at normal load ...
@@ -38,7 +39,7 @@ impl Verdict {
     }
 
     pub(super) fn document(&self) -> Document {
-        let mut table = Table::new(["WHAT", "IS", "MUST BE", "VERDICT"]);
+        let mut table = Table::new(COLUMNS);
         for row in self.rows() {
             table.row([row.what.to_owned(), row.is, row.must_be, row.mark.to_owned()]);
         }

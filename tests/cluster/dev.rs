@@ -128,6 +128,14 @@ async fn dev_refuses_one_name_for_several_nodes() {
 }
 
 #[tokio::test]
+async fn dev_calls_a_single_node_by_the_last_name_that_was_set() {
+    let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let flags = ["--set", "node.name=first", "--set", "node.name=solo"];
+    let said = start_and_stop(&flags, data.path(), state.path()).await;
+    assert!(said.contains("stopping solo;"), "{said}");
+}
+
+#[tokio::test]
 async fn dev_says_that_it_continues_a_cluster_only_if_the_directory_has_one() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     for has_cluster in [false, true] {

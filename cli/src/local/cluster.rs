@@ -126,7 +126,8 @@ impl Cluster {
         };
         let identities = Identities::make_or_find(root.path(), &settings)?;
         let process = |member: &super::identities::Member| {
-            let mut process = NodeProcess::new(&member.name, &member.directory, binary.clone());
+            let name = settings.node_name().unwrap_or(&member.name);
+            let mut process = NodeProcess::new(name, &member.directory, binary.clone());
             process.environment(settings.environment.clone());
             process.set_watch(watch.clone());
             process.overrides(settings.overrides.clone());

@@ -63,9 +63,14 @@ impl Settings {
         odd_at_most(self.voters.unwrap_or(self.nodes).min(usize::from(VOTERS_MAX)))
     }
 
+    /// The value of `--set node.name`. The last one counts.
+    pub(super) fn node_name(&self) -> Option<&str> {
+        self.overrides.iter().rfind(|(key, _)| key == "node.name").map(|(_, name)| name.as_str())
+    }
+
     /// Refuses one name for several nodes. Each of them would start, but the cluster would never form.
     pub(super) fn check_names(&self) -> Result<(), Fault> {
-        if self.nodes > 1 && self.overrides.iter().any(|(key, _)| key == "node.name") {
+        if self.nodes > 1 && self.node_name().is_some() {
             let reason = format!("--set node.name would give all {} nodes the same name", self.nodes);
             return Err(
                 Fault::other("start a cluster", reason).hint("Leave it out: the nodes are named n1, n2 and so on.")

@@ -168,7 +168,7 @@ pub(crate) const fn disk_words(disk: NodeDisk) -> Option<&'static str> {
     }
 }
 
-/// `draining since …, moves what runs at …: why`.
+/// `draining since …, moves running jobs at …: why`.
 pub(crate) fn drain_words(drain: &DrainView) -> String {
     let mut words = format!("{} since {}", if drain.leaves { "leaving" } else { "draining" }, date(drain.since_ms));
     if let Some(by) = &drain.by {

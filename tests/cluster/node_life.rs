@@ -76,7 +76,7 @@ async fn deadline_nought_moves_at_once_and_undrain_takes_a_deadline_back() {
     assert_eq!((waits.state, waits.attempts_total), (JobState::Queued, 1), "{waits:?}");
     let explained = told(&shell, &["job", "explain", &job.to_string()], 0).await;
     assert!(
-        explained.contains("it is drained since ") && explained.contains("; what ran there is moved"),
+        explained.contains("it has been draining for ") && explained.contains("so its running jobs are moved"),
         "{explained}"
     );
     told(&shell, &["node", "undrain", &name], 0).await;

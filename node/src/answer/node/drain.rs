@@ -167,17 +167,17 @@ pub(crate) fn shown(drain: &Drain) -> DrainView {
 /// The same in words, at this time of the ledger.
 pub(crate) fn words(drain: &Drain, now: Millis) -> String {
     let Drain { since, until, reason, leaves, .. } = drain;
-    let doing = if *leaves { "it leaves" } else { "it is drained" };
-    let mut words = format!("{doing} since {} ago", span(now.since(*since)));
+    let doing = if *leaves { "leaving" } else { "draining" };
+    let mut words = format!("it has been {doing} for {}", span(now.since(*since)));
+    if let Some(reason) = reason {
+        words.push_str(&format!(" (reason: {reason})"));
+    }
     match until {
         Some(until) if *until > now => {
-            words.push_str(&format!("; what runs there is moved in {}", span(until.since(now))));
+            words.push_str(&format!("; its running jobs will be moved in {}", span(until.since(now))));
         }
-        Some(_) => words.push_str("; what ran there is moved"),
+        Some(_) => words.push_str("; the deadline has passed, so its running jobs are moved"),
         None => {}
-    }
-    if let Some(reason) = reason {
-        words.push_str(&format!(": {reason}"));
     }
     words
 }
@@ -215,12 +215,15 @@ mod tests {
         };
         let now = Millis(65_000);
         for (drain, expected) in [
-            (drain(None, None, false), "it is drained since 60 s ago"),
-            (drain(None, Some("new disks"), true), "it leaves since 60 s ago: new disks"),
-            (drain(Some(now), None, false), "it is drained since 60 s ago; what ran there is moved"),
+            (drain(None, None, false), "it has been draining for 60 s"),
+            (drain(None, Some("new disks"), true), "it has been leaving for 60 s (reason: new disks)"),
+            (
+                drain(Some(now), None, false),
+                "it has been draining for 60 s; the deadline has passed, so its running jobs are moved",
+            ),
             (
                 drain(Some(Millis(665_000)), Some("new disks"), false),
-                "it is drained since 60 s ago; what runs there is moved in 10 min: new disks",
+                "it has been draining for 60 s (reason: new disks); its running jobs will be moved in 10 min",
             ),
         ] {
             assert_eq!(words(&drain, now), expected);

@@ -81,12 +81,12 @@ mod tests {
         seen.elapsed = Duration::from_secs(1);
         seen.count(Duration::from_millis(1), Ok(None));
         assert!(seen.measured("calls", "calls").figures.holds());
-        seen.count(Duration::from_millis(1), Err(Fault::other("call", "nobody answers")));
+        seen.count(Duration::from_millis(1), Err(Fault::other("call", "no node answered")));
         let figures = seen.measured("calls", "calls").figures;
         assert!(!figures.holds());
         let document = figures.document("calls");
-        assert!(document.table.render(false, false).contains("call: nobody answers"));
-        assert_eq!(document.json["first_error"], "call: nobody answers");
+        assert!(document.table.render(false, false).contains("call: no node answered"));
+        assert_eq!(document.json["first_error"], "call: no node answered");
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 mod successor;
 
+use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
@@ -23,10 +24,9 @@ use crate::retry::Route;
 const DIAL_STAGGER: Duration = Duration::from_millis(150);
 /// How long a move to the leader may take before the first server that answered is good enough.
 const LEADER_DIAL_TIMEOUT: Duration = Duration::from_millis(700);
-/// How often a client that is not with the leader asks who leads.
-const LEADER_CHECK: Duration = Duration::from_millis(1_000);
-/// How often one that is with the leader asks where nodes are: a connection may outlast all that it knew.
-const ADDRESSES_CHECK: Duration = Duration::from_secs(30);
+/// How often a client asks who leads and where nodes are. It must learn new addresses faster than a rolling restart can
+/// change them all, or it has none left when its own node goes away.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
 const WANTS_QUEUED_MAX: usize = 1024;
 
 type Current = Option<Arc<Connection>>;
@@ -130,13 +130,12 @@ fn suits(open: &Arc<Connection>, last: Option<&Arc<Connection>>, route: &Route<S
 impl Task {
     async fn run(self, mut queue: mpsc::Receiver<Want>) {
         loop {
-            let pause = self.next_look();
             tokio::select! {
                 want = queue.recv() => match want {
                     Some(want) => self.serve(want, &mut queue).await,
                     None => return,
                 },
-                () = tokio::time::sleep(pause.unwrap_or_default()), if pause.is_some() => self.look_around().await,
+                () = self.look_around() => {}
                 () = self.follow_successor() => {}
             }
         }
@@ -166,15 +165,15 @@ impl Task {
         };
         let found = self.dial_any(order).await?;
         let found = self.move_to_leader(found).await;
-        self.publish(found)
+        Ok(self.publish(found))
     }
 
-    fn publish(&self, found: Connection) -> Result<Arc<Connection>, ConnectError> {
+    fn publish(&self, found: Connection) -> Arc<Connection> {
         self.addresses.learn(&found.address, &found.welcome.addresses);
         self.connects.fetch_add(1, Ordering::Relaxed);
         let found = Arc::new(found);
         self.current.send_replace(Some(Arc::clone(&found)));
-        Ok(found)
+        found
     }
 
     /// Dials one after the other without waiting for those that do not answer; the first to say welcome wins.
@@ -217,27 +216,22 @@ impl Task {
         }
     }
 
-    /// When to ask again who leads and where nodes are.
-    fn next_look(&self) -> Option<Duration> {
-        let current = self.current.borrow();
-        let open = current.as_ref().filter(|open| self.follow_leader && open.is_open())?;
-        Some(if open.welcome.is_leader { ADDRESSES_CHECK } else { LEADER_CHECK })
-    }
-
+    /// Keeps asking who leads and where nodes are. Returns when the current connection was replaced by one to the leader.
+    /// Safe to cancel.
     async fn look_around(&self) {
-        let Some(open) = self.current.borrow().clone() else {
-            return;
-        };
-        let Some((welcome, _)) = open.greet(&self.agent).await else {
-            return;
-        };
-        self.addresses.learn(&open.address, &welcome.addresses);
-        let Some(leader) = welcome.leader.filter(|_| !welcome.is_leader) else {
-            return;
-        };
-        if let Ok(Ok(led)) = tokio::time::timeout(LEADER_DIAL_TIMEOUT, self.dial(&leader)).await {
-            self.publish(led).ok();
+        let current = self.current.borrow().clone();
+        let Some(open) = current.filter(|_| self.follow_leader) else { return pending().await };
+        while open.is_open() {
+            tokio::time::sleep(LOOK_EVERY).await;
+            let Some((welcome, _)) = open.greet(&self.agent).await else { continue };
+            self.addresses.learn(&open.address, &welcome.addresses);
+            let Some(leader) = welcome.leader.filter(|_| !welcome.is_leader) else { continue };
+            if let Ok(Ok(led)) = tokio::time::timeout(LEADER_DIAL_TIMEOUT, self.dial(&leader)).await {
+                self.publish(led);
+                return;
+            }
         }
+        pending().await
     }
 
     /// The addresses in the order to dial: first the one from a hint, last those of the node that could not help.

@@ -27,7 +27,7 @@ impl Task {
             let received = until_silent(&old).await;
             tokio::select! {
                 Some(next) = self.find_successor(&old) => {
-                    self.publish(next).ok();
+                    self.publish(next);
                     return old.abandon("it is silent, and another node leads");
                 }
                 () = until_more_than(&old, received) => {}

@@ -5,7 +5,7 @@ use quorla_client::{Client, ErrorBody, ErrorCode, JobRequest, Reply, Request, Tr
 use crate::authority::Authority;
 use crate::pipelining::accept_all;
 use crate::renewal::HANGS_AFTER;
-use crate::server::{Act, Server, options};
+use crate::server::{Act, Greeting, Server, options};
 
 #[tokio::test]
 async fn a_client_moves_to_the_leader_that_the_greeting_names() {
@@ -102,6 +102,34 @@ async fn a_client_hears_of_servers_that_come_while_it_runs() {
 }
 
 #[tokio::test]
+async fn a_client_of_the_leader_asks_for_addresses_as_often_as_a_client_of_a_follower() {
+    let authority = Authority::new();
+    let [leader, follower, gone, moved] = [(); 4].map(|()| Server::start(&authority, accept_all));
+    gone.stop();
+    follower.follow(&gone);
+    let client = Client::connect(options(&authority, &[&leader])).await.unwrap();
+    leader.tell_of(&moved);
+    let _looks_for_the_leader = Client::connect(options(&authority, &[&follower])).await.unwrap();
+    follower.is_greeted_again(3).await;
+    leader.stop();
+    assert_eq!(client.addresses(), [leader.address, moved.address.clone()]);
+    client.submit(JobRequest::new(["true"])).await.unwrap();
+    assert_eq!(moved.seen_count(), 1);
+}
+
+#[tokio::test]
+async fn a_client_follows_leadership_that_is_handed_over() {
+    let authority = Authority::new();
+    let (old, new) = (Server::start(&authority, accept_all), Server::start(&authority, accept_all));
+    let client = Client::connect(options(&authority, &[&old])).await.unwrap();
+    old.follow(&new);
+    // The first greeting opens the connection. The second comes only over a connection that is in use.
+    new.is_greeted_again(2).await;
+    client.submit(JobRequest::new(["true"])).await.unwrap();
+    assert_eq!((old.seen_count(), new.seen_count()), (0, 1));
+}
+
+#[tokio::test]
 async fn a_pinned_client_stays_where_it_is() {
     let authority = Authority::new();
     let leader = Server::start(&authority, accept_all);
@@ -148,4 +176,21 @@ async fn a_silent_leader_is_left_before_its_timeout_only_if_another_one_leads() 
         }
         assert_eq!(other.seen_count(), usize::from(is_replaced));
     }
+}
+
+#[tokio::test]
+async fn an_unanswered_greeting_does_not_delay_the_move_to_the_next_leader() {
+    let authority = Authority::new();
+    let (old, other) = (Server::start(&authority, accept_all), Server::start(&authority, accept_all));
+    let mut options = options(&authority, &[&old]);
+    options.rules.give_up_after_ms = 1;
+    options.try_timeout_ms = 60_000;
+    old.tell_of(&other);
+    let client = Client::connect(options).await.unwrap();
+    old.greet(Greeting::Silence);
+    old.is_greeted_again(1).await;
+    old.fall_silent();
+    other.lead();
+    let lost = client.submit(JobRequest::new(["true"])).await.unwrap_err();
+    assert!(lost.to_string().contains("another node leads"), "{lost}");
 }

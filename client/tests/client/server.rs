@@ -10,8 +10,10 @@ use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
+use tokio::sync::watch;
 
 use crate::authority::{Authority, Identity};
+use crate::renewal::HANGS_AFTER;
 
 pub(crate) const APPLIED_INDEX: u64 = 7;
 
@@ -34,6 +36,7 @@ pub(crate) enum Act {
 pub(crate) enum Greeting {
     Welcome,
     Refuse(ErrorBody),
+    Silence,
     /// Close the connection with this code and reason.
     Close(u32, &'static str),
 }
@@ -46,6 +49,7 @@ pub(crate) struct Server {
     leader: Arc<Mutex<Option<String>>>,
     nodes: Arc<Mutex<Vec<String>>>,
     greeting: Arc<Mutex<Greeting>>,
+    greetings: watch::Sender<usize>,
     seen: Arc<Mutex<Vec<Request>>>,
     shown: Arc<Mutex<Vec<CertificateDer<'static>>>>,
 }
@@ -76,17 +80,19 @@ impl Server {
         let nodes = Arc::new(Mutex::new(Vec::new()));
         let seen = Arc::new(Mutex::new(Vec::new()));
         let greeting = Arc::new(Mutex::new(Greeting::Welcome));
+        let greetings = watch::Sender::default();
         let serve = Serve {
             address: address.clone(),
             leader: Arc::clone(&leader),
             nodes: Arc::clone(&nodes),
             greeting: Arc::clone(&greeting),
+            greetings: greetings.clone(),
             seen: Arc::clone(&seen),
             script: Arc::new(Mutex::new(script)),
         };
         let shown = Arc::default();
         tokio::spawn(accept(endpoint.clone(), serve, Arc::clone(&shown)));
-        Self { address, endpoint, leader, nodes, greeting, seen, shown }
+        Self { address, endpoint, leader, nodes, greeting, greetings, seen, shown }
     }
 
     /// Lets the greeting name another server as the leader.
@@ -102,6 +108,13 @@ impl Server {
     /// Answers greetings so from now on.
     pub(crate) fn greet(&self, greeting: Greeting) {
         *self.greeting.lock().unwrap() = greeting;
+    }
+
+    /// Waits until this many more greetings have arrived.
+    pub(crate) async fn is_greeted_again(&self, times: usize) {
+        let mut greetings = self.greetings.subscribe();
+        let wanted = *greetings.borrow() + times;
+        tokio::time::timeout(HANGS_AFTER, greetings.wait_for(|count| *count >= wanted)).await.unwrap().unwrap();
     }
 
     /// The requests so far, greetings apart.
@@ -151,6 +164,7 @@ struct Serve {
     leader: Arc<Mutex<Option<String>>>,
     nodes: Arc<Mutex<Vec<String>>>,
     greeting: Arc<Mutex<Greeting>>,
+    greetings: watch::Sender<usize>,
     seen: Arc<Mutex<Vec<Request>>>,
     script: Script,
 }
@@ -207,9 +221,11 @@ impl Serve {
 
     fn decide(&self, request: Request) -> Act {
         if let Request::Hello(_) = request {
+            self.greetings.send_modify(|count| *count += 1);
             return match self.greeting.lock().unwrap().clone() {
                 Greeting::Welcome => Act::Reply(Reply::Welcome(self.welcome())),
                 Greeting::Refuse(body) => Act::Refuse(body),
+                Greeting::Silence => Act::Silence,
                 Greeting::Close(code, reason) => Act::Close(code, reason),
             };
         }

@@ -234,7 +234,7 @@ impl Endpoint {
         self.shared.pool.keep_only(keeps);
     }
 
-    /// A peer said that it is elsewhere now: what was dialled to it where it was would only end by its silence.
+    /// A peer has announced a new address. Ends connections and attempts to the old one, which would otherwise time out.
     pub fn peer_moved(&self, key: KeyId) {
         self.shared.pool.forget(key);
     }

@@ -88,6 +88,12 @@ pub enum DialError {
         /// The rest of the pause.
         remaining_ms: u128,
     },
+    /// The peer announced another address during the attempt.
+    #[error("dial {address}: the peer has moved to another address")]
+    Moved {
+        /// The old `host:port`.
+        address: String,
+    },
     /// The endpoint is shutting down.
     #[error("dial: the endpoint is shutting down")]
     ShuttingDown,

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quinn::{Connection, VarInt};
+use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::backoff::Backoff;
@@ -31,8 +32,13 @@ pub(super) struct Pool {
     shut_out_at: Mutex<Option<Instant>>,
 }
 
-/// Held across an attempt, so that there is one at a time.
-type Slot = tokio::sync::Mutex<SlotState>;
+#[derive(Default)]
+struct Slot {
+    /// Held across an attempt, so that there is one at a time.
+    state: tokio::sync::Mutex<SlotState>,
+    /// Ends all attempts that have begun, because they dial an old address.
+    moved: Notify,
+}
 
 #[derive(Default)]
 struct SlotState {
@@ -90,11 +96,16 @@ pub(super) async fn connect(
     traffic: Traffic,
 ) -> Result<Connection, DialError> {
     let slot = shared.pool.slot(peer.key, traffic);
-    if let Some(connection) = slot.try_lock().ok().and_then(|state| state.live()) {
+    if let Some(connection) = slot.state.try_lock().ok().and_then(|state| state.live()) {
         return Ok(connection);
     }
     let (owned, peer) = (shared.clone(), peer.clone());
-    let attempt = async move { dial_peer(&owned, &slot, &peer, traffic).await };
+    let attempt = async move {
+        tokio::select! {
+            dialled = dial_peer(&owned, &slot, &peer, traffic) => dialled,
+            () = slot.moved.notified() => Err(DialError::Moved { address: peer.address.clone() }),
+        }
+    };
     run(shared, traffic, attempt).await
 }
 
@@ -127,7 +138,7 @@ async fn dial_peer(
     peer: &PeerAddress,
     traffic: Traffic,
 ) -> Result<Connection, DialError> {
-    let mut state = slot.lock().await;
+    let mut state = slot.state.lock().await;
     if let Some(connection) = state.live() {
         return Ok(connection);
     }
@@ -145,7 +156,7 @@ async fn dial_peer(
 
 async fn dial_stranger(shared: &Shared, address: SocketAddr) -> Result<Connection, DialError> {
     let slot = shared.pool.stranger(address);
-    let mut state = slot.lock().await;
+    let mut state = slot.state.lock().await;
     if let Some(connection) = state.live() {
         return Ok(connection);
     }
@@ -163,7 +174,7 @@ async fn dial_stranger(shared: &Shared, address: SocketAddr) -> Result<Connectio
 /// Makes a stranger's connection the one of its key, unless there is one already; gives back the one to use.
 async fn adopt(shared: &Shared, key: KeyId, connection: Connection) -> Connection {
     let slot = shared.pool.slot(key, Traffic::Bulk);
-    let mut state = slot.lock().await;
+    let mut state = slot.state.lock().await;
     if let Some(existing) = state.live() {
         connection.close(VarInt::from_u32(code::SHUTDOWN), b"there is a connection already");
         return existing;
@@ -179,8 +190,11 @@ impl Pool {
         slots.entry((key, traffic)).or_default().clone()
     }
 
-    /// Closes what was dialled to this key, so that the next caller dials anew. What is being dialled goes on.
+    /// Closes the connections to this key and ends the attempts to reach it, so that the next caller dials at once.
     pub(super) fn forget(&self, key: KeyId) {
+        for traffic in [Traffic::Control, Traffic::Bulk] {
+            self.slot(key, traffic).moved.notify_waiters();
+        }
         self.close(|peer, _| *peer == key, b"the peer moved");
     }
 
@@ -201,7 +215,7 @@ impl Pool {
         let slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
         for (_, slot) in slots.iter().filter(|((key, traffic), _)| is_unwanted(key, *traffic)) {
             // One that is being dialled stays.
-            if let Ok(mut state) = slot.try_lock()
+            if let Ok(mut state) = slot.state.try_lock()
                 && let Some(connection) = state.connection.take()
             {
                 connection.close(VarInt::from_u32(code::SHUTDOWN), why);

@@ -15,7 +15,6 @@ use super::wire::QuicWire;
 use super::{GossipError, GossipSettings, Member, Members};
 use crate::clock::SystemClock;
 use crate::endpoint::Endpoint;
-use crate::identity::KeyId;
 
 /// Members that a node has found and remembers, until one of them tells it who there is.
 const FOUND_MAX: usize = 32;
@@ -147,14 +146,12 @@ impl Company {
 
     /// Changes who is there. What they said is written down, and the newest of it holds.
     pub(super) fn see(&self, look: impl FnOnce(&[Member]) -> Vec<Member>) {
-        let Shared { endpoint, members, .. } = &*self.shared;
-        let has_changed = members.send_if_modified(|known| {
+        let has_changed = self.shared.members.send_if_modified(|known| {
             let mut seen = look(known);
             for member in &mut seen {
                 member.address = self.note(member);
             }
             seen.sort_by_key(|member| (member.is_told, member.key));
-            moved(known, &seen).for_each(|key| endpoint.peer_moved(key));
             let has_changed = **known != seen;
             if has_changed {
                 *known = Arc::new(seen);
@@ -174,7 +171,13 @@ impl Company {
     /// Notes where a member says that it is, and gives the address that holds.
     pub(super) fn note(&self, member: &Member) -> String {
         let Member { key, name, counter, address, .. } = member;
-        self.shared.settings.book.hear(*key, name, *counter, address, SystemClock.wall_ms())
+        let book = &self.shared.settings.book;
+        let before = book.address(*key);
+        let holds = book.hear(*key, name, *counter, address, SystemClock.wall_ms());
+        if before.is_some_and(|before| before != holds) {
+            self.shared.endpoint.peer_moved(*key);
+        }
+        holds
     }
 
     pub(super) fn save_book(&self) {
@@ -182,12 +185,6 @@ impl Company {
         // A panic in there costs no more than the file.
         self.shared.tasks.spawn_blocking(move || book.save());
     }
-}
-
-/// Who is elsewhere than before.
-fn moved<'m>(before: &'m [Member], now: &'m [Member]) -> impl Iterator<Item = KeyId> + 'm {
-    let is_moved = |new: &&Member| before.iter().any(|old| old.key == new.key && old.address != new.address);
-    now.iter().filter(is_moved).map(|member| member.key)
 }
 
 async fn resolve(address: &str) -> Result<SocketAddr, GossipError> {

@@ -86,6 +86,23 @@ async fn another_key_at_the_address_is_not_taken_for_the_peer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_attempt_at_an_old_address_ends_when_the_peer_moves() {
+    let rig = Rig::new();
+    let (one, two) = (rig.endpoint(0), rig.endpoint(1));
+    for traffic in [Traffic::Control, Traffic::Bulk] {
+        let silent = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let old = PeerAddress { key: rig.key(1), address: silent.local_addr().unwrap().to_string() };
+        let moves = async {
+            silent.readable().await.unwrap();
+            one.peer_moved(rig.key(1));
+        };
+        let (dialled, ()) = soon(async { tokio::join!(one.connect(&old, traffic), moves) }).await;
+        assert!(matches!(dialled, Err(DialError::Moved { .. })), "{dialled:?}");
+        soon(one.connect(&address(&two), traffic)).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn whoever_answers_at_a_seed_is_learnt_by_key() {
     let rig = Rig::new();
     let (one, two) = (rig.endpoint(0), rig.endpoint(1));

@@ -33,7 +33,7 @@ const ASKED_MAX: usize = 3;
 
 impl Consensus {
     /// Hands leadership to the voter that ranks first, of equal ones to the one with the most of the log; those without a
-    /// rank are not asked. Returns once another node leads. No membership is changed meanwhile.
+    /// rank are not asked. Returns the node that leads then, which may be another one. No membership is changed meanwhile.
     ///
     /// # Errors
     /// When this node does not lead, nobody fits, or nobody took over.
@@ -51,7 +51,7 @@ impl Consensus {
             asked.map_err(|_| HandOverError::NotLeader)?;
             let taken_over = status.wait_for(is_led_elsewhere);
             if tokio::time::timeout(patience, taken_over).await.is_ok() {
-                return Ok(successor.clone());
+                break;
             }
         }
         match tokio::time::timeout(ELECTED_MAX, status.wait_for(is_led_elsewhere)).await {

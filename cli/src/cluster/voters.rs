@@ -63,6 +63,9 @@ fn words(voting: usize, wanted: usize, dry_run: bool) -> String {
 
 pub(super) async fn transfer(asked: Transfer, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let leader = session.connect().await?.client.transfer_leader(asked.node.as_deref()).await?;
+    if let Some(wanted) = asked.node.filter(|wanted| *wanted != leader) {
+        output.say(format!("warning: {wanted} did not take over in time, and {leader} was elected; try again"));
+    }
     let mut table = Table::pairs();
     table.pair("leader", &leader);
     printed(output, &Document { json: serde_json::json!({ "leader": leader }), table, ids: vec![leader] }, Exit::OK)

@@ -87,11 +87,13 @@ pub fn start(config: &LogConfig) -> Result<Option<LogFile>, LogError> {
 }
 
 /// Verbose libraries, and the level that they log at unless the filter names them.
-const TALKATIVE: [(&str, LevelFilter); 2] = [
+const TALKATIVE: [(&str, LevelFilter); 3] = [
     // Logs each link between nodes, which is only made to answer one question.
     ("ractor_cluster", LevelFilter::WARN),
     // Logs each heartbeat that a dead node does not answer, four a second. Our own lines report lost members.
     ("openraft", LevelFilter::ERROR),
+    // Logs an error for each message that arrives while a node stops. If Raft fails, `openraft::core` logs the cause.
+    ("openraft::raft::raft_inner", LevelFilter::OFF),
 ];
 
 fn without_noise(filter: Targets) -> Targets {
@@ -194,6 +196,8 @@ mod tests {
             assert_eq!(filter.would_enable("openraft::core", &Level::WARN), heartbeats, "{filter}");
             assert!(filter.would_enable("openraft::core", &Level::ERROR), "{filter}");
             assert!(filter.would_enable("quorla_node", &Level::INFO), "{filter}");
+            let is_debug = filter.would_enable("quorla_node", &Level::DEBUG);
+            assert_eq!(filter.would_enable("openraft::raft::raft_inner", &Level::ERROR), is_debug, "{filter}");
         }
     }
 

@@ -31,8 +31,8 @@ pub enum Error {
         /// Which side refused, and why.
         reason: String,
     },
-    /// No server did it in time. It was not done.
-    #[error("{attempted}: no server of {addresses} did it in time: {reason}")]
+    /// No server could do it in time. It was not done.
+    #[error("{attempted}: gave up after trying {addresses}: {reason}")]
     Unavailable {
         /// What was attempted.
         attempted: &'static str,

@@ -168,14 +168,14 @@ pub(crate) const fn disk_words(disk: NodeDisk) -> Option<&'static str> {
     }
 }
 
-/// `draining since …, moves running jobs at …: why`.
+/// `draining since …, running jobs may stay until …: why`.
 pub(crate) fn drain_words(drain: &DrainView) -> String {
     let mut words = format!("{} since {}", if drain.leaves { "leaving" } else { "draining" }, date(drain.since_ms));
     if let Some(by) = &drain.by {
         words.push_str(&format!(" by {}", quorla_client::words::who(by)));
     }
     if let Some(until_ms) = drain.until_ms {
-        words.push_str(&format!(", moves running jobs at {}", date(until_ms)));
+        words.push_str(&format!(", running jobs may stay until {}", date(until_ms)));
     }
     if let Some(reason) = &drain.reason {
         words.push_str(&format!(": {reason}"));

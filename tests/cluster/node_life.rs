@@ -40,7 +40,8 @@ async fn a_deadline_moves_what_runs_though_the_leader_dies() {
     let node = trial.running(job).await.node.unwrap();
     let drain = ["node", "drain", &node, "--deadline", "2s", "--reason", "new disks"];
     let drained = told(&shell, &drain, 0).await;
-    assert!(drained.contains("moves running jobs at ") && drained.contains("new disks"), "{drained}");
+    assert!(drained.contains("running jobs may stay until ") && drained.contains("new disks"), "{drained}");
+    assert!(!drained.contains("warning"), "{drained}");
     trial.node(leader).kill().await.unwrap();
 
     eventually_holds("it runs elsewhere", async || {
@@ -68,7 +69,12 @@ async fn deadline_nought_moves_at_once_and_undrain_takes_a_deadline_back() {
     let name = trial.cluster.nodes()[0].name.clone();
     let job = trial.client.submit(gate.job()).await.unwrap().job_id;
     trial.running(job).await;
+    let tried = told(&shell, &["node", "drain", &name, "--dry-run"], 0).await;
+    assert!(tried.contains("this is a dry run") && tried.contains("no other node takes new jobs"), "{tried}");
+    assert_eq!(trial.client.explain(job).await.unwrap().why, format!("attempt 1 runs on {name}"));
     told(&shell, &["node", "drain", &name, "--deadline", "1h"], 0).await;
+    let why = trial.client.explain(job).await.unwrap().why;
+    assert!(why.contains(&format!("; {name} has been draining")) && why.contains("will be moved in"), "{why}");
     told(&shell, &["node", "undrain", &name], 0).await;
     assert_eq!(info(&shell, &name).await["node"]["drain"], Value::Null);
     told(&shell, &["node", "drain", &name, "--deadline", "0", "--wait"], 0).await;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use quorla_client::clock::Stopwatch;
-use quorla_client::{DrainTerms, NodeWork};
+use quorla_client::{Client, DrainTerms, NodeRole, NodeWork};
 
 use super::leave;
 use crate::cluster::drain_words;
@@ -87,14 +87,17 @@ pub(super) async fn take_out(
     let connected = if waits { session.connect_to_wait().await? } else { session.connect().await? };
     let client = &connected.client;
     let work = match which.dry_run {
-        true => client.node_work(&node).await?,
+        true => dry_run(client, &node, output).await?,
         false => client.drain_node_on(&node, terms, which.idempotency_key).await?,
     };
+    if waits && work.attempts > 0 {
+        output.say(format!("quorla: {node} gets no new jobs; attempts that still run there: {}", work.attempts));
+    }
+    if is_the_last_at_work(client, &node).await {
+        output.say(format!("warning: no other node takes new jobs, so they wait while {node} is drained"));
+    }
     if !waits {
         return Ok(work);
-    }
-    if work.attempts > 0 {
-        output.say(format!("quorla: {node} gets no new jobs; attempts that still run there: {}", work.attempts));
     }
     let since = Stopwatch::start();
     let work = client.wait_for_drained(&node, timeout).await?;
@@ -108,10 +111,22 @@ pub(super) async fn take_out(
 pub(super) async fn undrain(which: Undrain, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let connected = session.connect().await?;
     let work = match which.dry_run {
-        true => connected.client.node_work(&which.node).await?,
+        true => dry_run(&connected.client, &which.node, output).await?,
         false => connected.client.undrain_node(&which.node, which.idempotency_key).await?,
     };
     printed(output, &document(&work), Exit::OK)
+}
+
+async fn dry_run(client: &Client, node: &str, output: &Output) -> Result<NodeWork, Fault> {
+    let work = client.node_work(node).await?;
+    output.say(format!("quorla: this is a dry run; {node} stays as it is"));
+    Ok(work)
+}
+
+/// Whether all other nodes are drained or gone. `false` if the cluster does not say.
+async fn is_the_last_at_work(client: &Client, node: &str) -> bool {
+    let Ok(nodes) = client.nodes().await else { return false };
+    nodes.iter().all(|other| other.name == node || other.draining || other.role == NodeRole::Gone)
 }
 
 pub(super) fn document(work: &NodeWork) -> Document {

@@ -51,7 +51,8 @@ impl Dispatch {
                 self.consensus.inspect(|ledger| Standing::of(ledger, record.id, &record.demand, pause))
             }
             _ => {
-                let why = self.why_queued(&record).unwrap_or_else(|| why(&job));
+                let mut why = self.why_queued(&record).unwrap_or_else(|| why(&job));
+                why.extend(self.drain_of_its_node(&record).map(|words| format!("; {words}")));
                 Standing { why, ahead: None, nodes: Vec::new() }
             }
         };
@@ -76,6 +77,16 @@ impl Dispatch {
             queue_paused: queue_pause.as_ref().map(shown_pause),
         };
         Ok((reading.applied_index(), Reply::Explained(Box::new(explanation))))
+    }
+
+    /// The drain of the node where a job runs, in words.
+    fn drain_of_its_node(&self, job: &JobRecord) -> Option<String> {
+        let JobState::Running(placed) = &job.state else { return None };
+        let now = self.consensus.ledger_time();
+        self.consensus.inspect(|ledger| {
+            let node = ledger.node(placed.node)?.record();
+            Some(drain::words(&node.name, node.drain.as_ref()?, now))
+        })
     }
 
     /// An array as a whole: why its next task does not start, or how it ended.
@@ -242,7 +253,7 @@ pub(crate) fn rejected(node: &NodeView<'_>, rejection: &Rejection, demand: &Dema
             "its disk is nearly full; it takes new work again once there is space".into(),
         ),
         Rejection::NodeIsDraining => match &record.drain {
-            Some(drain) => plain(RejectionReason::Draining, drain::words(drain, now)),
+            Some(drain) => plain(RejectionReason::Draining, drain::words("it", drain, now)),
             None => plain(RejectionReason::Stopping, "it is about to stop".into()),
         },
         Rejection::LabelsDiffer { label } if let Some(function) = label.strip_prefix(FUNCTION_LABEL_PREFIX) => {

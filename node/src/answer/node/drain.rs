@@ -164,11 +164,11 @@ pub(crate) fn shown(drain: &Drain) -> DrainView {
     DrainView { since_ms: since.0, until_ms, reason: reason.clone(), leaves: *leaves, by: drain.by.map(fingerprint) }
 }
 
-/// The same in words, at this time of the ledger.
-pub(crate) fn words(drain: &Drain, now: Millis) -> String {
+/// The same in words, at this time of the ledger. `subject` is the node's name, or "it".
+pub(crate) fn words(subject: &str, drain: &Drain, now: Millis) -> String {
     let Drain { since, until, reason, leaves, .. } = drain;
     let doing = if *leaves { "leaving" } else { "draining" };
-    let mut words = format!("it has been {doing} for {}", span(now.since(*since)));
+    let mut words = format!("{subject} has been {doing} for {}", span(now.since(*since)));
     if let Some(reason) = reason {
         words.push_str(&format!(" (reason: {reason})"));
     }
@@ -226,7 +226,7 @@ mod tests {
                 "it has been draining for 60 s (reason: new disks); its running jobs will be moved in 10 min",
             ),
         ] {
-            assert_eq!(words(&drain, now), expected);
+            assert_eq!(words("it", &drain, now), expected);
         }
     }
 }

@@ -235,8 +235,8 @@ impl Endpoint {
     }
 
     /// A peer has announced a new address. Ends connections and attempts to the old one, which would otherwise time out.
-    pub fn peer_moved(&self, key: KeyId) {
-        self.shared.pool.forget(key);
+    pub fn peer_moved(&self, to: &PeerAddress) {
+        self.shared.pool.peer_moved(to);
     }
 
     /// What this node shows and whom it trusts, at this moment.

@@ -101,7 +101,9 @@ fn without_noise(filter: Targets) -> Targets {
         return filter;
     }
     let named: Vec<String> = filter.iter().map(|(target, _)| target.to_owned()).collect();
-    let unnamed = |library: &&(&str, LevelFilter)| !named.iter().any(|target| target.starts_with(library.0));
+    let unnamed = |(library, _): &&(&str, LevelFilter)| {
+        !named.iter().any(|target| target.starts_with(library) || library.starts_with(target))
+    };
     TALKATIVE.iter().filter(unnamed).fold(filter, |filter, (library, level)| filter.with_target(*library, *level))
 }
 
@@ -196,8 +198,10 @@ mod tests {
             assert_eq!(filter.would_enable("openraft::core", &Level::WARN), heartbeats, "{filter}");
             assert!(filter.would_enable("openraft::core", &Level::ERROR), "{filter}");
             assert!(filter.would_enable("quorla_node", &Level::INFO), "{filter}");
-            let is_debug = filter.would_enable("quorla_node", &Level::DEBUG);
-            assert_eq!(filter.would_enable("openraft::raft::raft_inner", &Level::ERROR), is_debug, "{filter}");
+        }
+        for (filter, is_heard) in [("info", false), ("debug", true), ("info,openraft=error", true)] {
+            let filter = without_noise(filter.parse().unwrap());
+            assert_eq!(filter.would_enable("openraft::raft::raft_inner", &Level::ERROR), is_heard, "{filter}");
         }
     }
 

@@ -20,6 +20,9 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla node drain n2 --reason 'n
     and run again on other nodes; this does not count as one of their attempts. `--deadline 0` moves them at once. If \
     you drain a node again, options that you leave out stay as they were.";
 
+/// How long to wait for the list of nodes, which is needed only for a warning.
+const LIST_MAX: Duration = Duration::from_secs(5);
+
 #[derive(Debug, Args)]
 pub(crate) struct Drain {
     #[command(flatten)]
@@ -93,8 +96,8 @@ pub(super) async fn take_out(
     if waits && work.attempts > 0 {
         output.say(format!("quorla: {node} gets no new jobs; attempts that still run there: {}", work.attempts));
     }
-    if is_the_last_at_work(client, &node).await {
-        output.say(format!("warning: no other node takes new jobs, so they wait while {node} is drained"));
+    if no_other_node_takes_jobs(client, &node).await {
+        output.say(format!("warning: no other node takes new jobs; without {node}, jobs wait until one does"));
     }
     if !waits {
         return Ok(work);
@@ -123,9 +126,9 @@ async fn dry_run(client: &Client, node: &str, output: &Output) -> Result<NodeWor
     Ok(work)
 }
 
-/// Whether all other nodes are drained or gone. `false` if the cluster does not say.
-async fn is_the_last_at_work(client: &Client, node: &str) -> bool {
-    let Ok(nodes) = client.nodes().await else { return false };
+/// Whether all other nodes are drained or gone. `false` if the cluster does not say so in time.
+async fn no_other_node_takes_jobs(client: &Client, node: &str) -> bool {
+    let Ok(Ok(nodes)) = tokio::time::timeout(LIST_MAX, client.nodes()).await else { return false };
     nodes.iter().all(|other| other.name == node || other.draining || other.role == NodeRole::Gone)
 }
 

@@ -34,7 +34,7 @@ enum Stage {
     Rests,
 }
 
-/// The task that renews the certificate and learns the roots and where nodes are; ends when this is dropped.
+/// The task that renews the certificate and learns the roots; ends when this is dropped.
 #[derive(Debug)]
 pub(super) struct CertificateKeeper {
     stage: watch::Receiver<Stage>,
@@ -64,16 +64,6 @@ async fn keep(client: Weak<Inner>, stage: watch::Sender<Stage>) {
         drop(inner);
         stage.send_replace(Stage::Rests);
         tokio::time::sleep(pause).await;
-        let Some(inner) = client.upgrade() else { return };
-        look_around(&inner).await;
-    }
-}
-
-/// Nodes that joined since the last greeting are of use once those of that time are gone.
-async fn look_around(inner: &Inner) {
-    let Ok(connection) = inner.keeper.connection(None, Route::Same).await else { return };
-    if let Some((welcome, _)) = connection.greet(&inner.options.agent).await {
-        inner.keeper.addresses().learn(&connection.address, &welcome.addresses);
     }
 }
 

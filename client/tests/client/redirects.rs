@@ -1,6 +1,6 @@
 //! Any address is enough, the others are learnt, and the leader is where submits go.
 
-use quorla_client::{Client, ErrorBody, ErrorCode, JobRequest, Reply, Request, Trusted};
+use quorla_client::{Client, ErrorBody, ErrorCode, JobRequest};
 
 use crate::authority::Authority;
 use crate::pipelining::accept_all;
@@ -74,42 +74,15 @@ async fn a_server_that_dies_is_left_for_one_that_only_its_greeting_named() {
 }
 
 #[tokio::test]
-async fn a_client_hears_of_servers_that_come_while_it_runs() {
-    let authority = Authority::new();
-    let roots = authority.pem.clone();
-    let first = Server::start(&authority, move |request| match request {
-        Request::Trust(_) => {
-            let roots_pem = roots.clone();
-            Act::Reply(Reply::Trusted(Trusted { roots_pem, expires_ms: None, renew_in_ms: None, ask_again_ms: 1 }))
-        }
-        other => accept_all(other),
-    });
-    let mut options = options(&authority, &[&first]);
-    options.rules.give_up_after_ms = 10_000;
-    options.keeps_certificate = true;
-    let client = Client::connect(options).await.unwrap();
-    let second = Server::start(&authority, accept_all);
-    first.tell_of(&second);
-    let hears = async {
-        while !client.addresses().contains(&second.address) {
-            tokio::task::yield_now().await;
-        }
-    };
-    tokio::time::timeout(HANGS_AFTER, hears).await.unwrap();
-    first.stop();
-    client.submit(JobRequest::new(["true"])).await.unwrap();
-    assert!(second.seen().iter().any(|request| matches!(request, Request::Submit(_))), "{:?}", second.seen());
-}
-
-#[tokio::test]
-async fn a_client_of_the_leader_asks_for_addresses_as_often_as_a_client_of_a_follower() {
+async fn a_client_of_the_leader_hears_of_servers_that_come_while_it_runs() {
     let authority = Authority::new();
     let [leader, follower, gone, moved] = [(); 4].map(|()| Server::start(&authority, accept_all));
     gone.stop();
     follower.follow(&gone);
     let client = Client::connect(options(&authority, &[&leader])).await.unwrap();
     leader.tell_of(&moved);
-    let _looks_for_the_leader = Client::connect(options(&authority, &[&follower])).await.unwrap();
+    // A second client serves as a clock: the first must ask as often as one that still looks for the leader.
+    let _clock = Client::connect(options(&authority, &[&follower])).await.unwrap();
     follower.is_greeted_again(3).await;
     leader.stop();
     assert_eq!(client.addresses(), [leader.address, moved.address.clone()]);
@@ -123,8 +96,12 @@ async fn a_client_follows_leadership_that_is_handed_over() {
     let (old, new) = (Server::start(&authority, accept_all), Server::start(&authority, accept_all));
     let client = Client::connect(options(&authority, &[&old])).await.unwrap();
     old.follow(&new);
-    // The first greeting opens the connection. The second comes only over a connection that is in use.
-    new.is_greeted_again(2).await;
+    let moves = async {
+        while client.connects() < 2 {
+            new.is_greeted_again(1).await;
+        }
+    };
+    tokio::time::timeout(HANGS_AFTER, moves).await.unwrap();
     client.submit(JobRequest::new(["true"])).await.unwrap();
     assert_eq!((old.seen_count(), new.seen_count()), (0, 1));
 }

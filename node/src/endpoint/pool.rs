@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quinn::{Connection, VarInt};
-use tokio::sync::Notify;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::backoff::Backoff;
@@ -36,8 +36,8 @@ pub(super) struct Pool {
 struct Slot {
     /// Held across an attempt, so that there is one at a time.
     state: tokio::sync::Mutex<SlotState>,
-    /// Ends all attempts that have begun, because they dial an old address.
-    moved: Notify,
+    /// The address that the peer moved to last. A change ends the attempts at other addresses.
+    moved_to: watch::Sender<String>,
 }
 
 #[derive(Default)]
@@ -99,14 +99,19 @@ pub(super) async fn connect(
     if let Some(connection) = slot.state.try_lock().ok().and_then(|state| state.live()) {
         return Ok(connection);
     }
-    let (owned, peer) = (shared.clone(), peer.clone());
+    let (owned, peer, moved_to) = (shared.clone(), peer.clone(), slot.moved_to.subscribe());
     let attempt = async move {
         tokio::select! {
             dialled = dial_peer(&owned, &slot, &peer, traffic) => dialled,
-            () = slot.moved.notified() => Err(DialError::Moved { address: peer.address.clone() }),
+            () = moves_away(&peer.address, moved_to) => Err(DialError::Moved { address: peer.address.clone() }),
         }
     };
     run(shared, traffic, attempt).await
+}
+
+/// Returns when the peer next moves to an address other than `from`.
+async fn moves_away(from: &str, mut moved_to: watch::Receiver<String>) {
+    while moved_to.changed().await.is_ok() && *moved_to.borrow_and_update() == from {}
 }
 
 pub(super) async fn connect_any(shared: &Arc<Shared>, address: SocketAddr) -> Result<Connection, DialError> {
@@ -190,12 +195,14 @@ impl Pool {
         slots.entry((key, traffic)).or_default().clone()
     }
 
-    /// Closes the connections to this key and ends the attempts to reach it, so that the next caller dials at once.
-    pub(super) fn forget(&self, key: KeyId) {
+    /// Ends the connections and attempts to other addresses of this peer, so that the next caller dials at once.
+    pub(super) fn peer_moved(&self, to: &PeerAddress) {
+        let is_old = |key: &KeyId, address: &SocketAddr| *key == to.key && address.to_string() != to.address;
+        self.known.lock().unwrap_or_else(PoisonError::into_inner).retain(|address, key| !is_old(key, address));
         for traffic in [Traffic::Control, Traffic::Bulk] {
-            self.slot(key, traffic).moved.notify_waiters();
+            self.slot(to.key, traffic).moved_to.send_replace(to.address.clone());
         }
-        self.close(|peer, _| *peer == key, b"the peer moved");
+        self.close(|peer, _, connection| is_old(peer, &connection.remote_address()), b"the peer moved");
     }
 
     fn stranger(&self, address: SocketAddr) -> Arc<Slot> {
@@ -208,15 +215,15 @@ impl Pool {
 
     /// Closes the bulk connections to others than these: who dials keeps a connection open, whether or not it is of use.
     pub(super) fn keep_only(&self, keeps: impl Fn(&KeyId) -> bool) {
-        self.close(|peer, traffic| traffic == Traffic::Bulk && !keeps(peer), b"it is not needed");
+        self.close(|peer, traffic, _| traffic == Traffic::Bulk && !keeps(peer), b"it is not needed");
     }
 
-    fn close(&self, is_unwanted: impl Fn(&KeyId, Traffic) -> bool, why: &[u8]) {
+    fn close(&self, is_unwanted: impl Fn(&KeyId, Traffic, &Connection) -> bool, why: &[u8]) {
         let slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
-        for (_, slot) in slots.iter().filter(|((key, traffic), _)| is_unwanted(key, *traffic)) {
+        for ((key, traffic), slot) in slots.iter() {
             // One that is being dialled stays.
             if let Ok(mut state) = slot.state.try_lock()
-                && let Some(connection) = state.connection.take()
+                && let Some(connection) = state.connection.take_if(|open| is_unwanted(key, *traffic, open))
             {
                 connection.close(VarInt::from_u32(code::SHUTDOWN), why);
             }

@@ -14,7 +14,7 @@ use super::spoken::Spoken;
 use super::wire::QuicWire;
 use super::{GossipError, GossipSettings, Member, Members};
 use crate::clock::SystemClock;
-use crate::endpoint::Endpoint;
+use crate::endpoint::{Endpoint, PeerAddress};
 
 /// Members that a node has found and remembers, until one of them tells it who there is.
 const FOUND_MAX: usize = 32;
@@ -175,7 +175,7 @@ impl Company {
         let before = book.address(*key);
         let holds = book.hear(*key, name, *counter, address, SystemClock.wall_ms());
         if before.is_some_and(|before| before != holds) {
-            self.shared.endpoint.peer_moved(*key);
+            self.shared.endpoint.peer_moved(&PeerAddress { key: *key, address: holds.clone() });
         }
         holds
     }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorla_node::endpoint::Endpoint;
+use quorla_node::endpoint::{Endpoint, Traffic};
 use quorla_node::gossip::{Company, GossipSettings, Member};
 use quorla_node::identity::KeyId;
 use quorla_node::peers::PeerBook;
@@ -119,4 +119,19 @@ async fn two_that_run_with_one_key_hear_of_each_other() {
     let (original, twin) = (member(&first, &seeds).await, member(&clone, &seeds).await);
     assert_eq!(soon(original.twin()).await, address(&clone));
     assert_eq!(soon(twin.twin()).await, address(&first));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_newer_announcement_closes_the_connection_to_the_old_address() {
+    let rig = Rig::new();
+    let mut places = [rig.endpoint(1), rig.endpoint(1)];
+    // In these tests, the higher port has the higher counter.
+    places.sort_by_key(|place| place.local_addr().unwrap().port());
+    let (first, [old, new]) = (rig.endpoint(0), places);
+    let listener = member(&first, &[]).await;
+    let _before = listener.speak_for(company(&old, &[]).await.own().clone());
+    sees(&listener, &[rig.key(0), rig.key(1)]).await;
+    let connection = soon(first.connect(&crate::rig::address(&old), Traffic::Control)).await.unwrap();
+    let _after = listener.speak_for(company(&new, &[]).await.own().clone());
+    assert_eq!(soon(connection.closed()).await, quinn::ConnectionError::LocallyClosed);
 }

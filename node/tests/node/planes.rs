@@ -94,11 +94,13 @@ async fn an_attempt_at_an_old_address_ends_when_the_peer_moves() {
         let old = PeerAddress { key: rig.key(1), address: silent.local_addr().unwrap().to_string() };
         let moves = async {
             silent.readable().await.unwrap();
-            one.peer_moved(rig.key(1));
+            one.peer_moved(&address(&two));
         };
         let (dialled, ()) = soon(async { tokio::join!(one.connect(&old, traffic), moves) }).await;
         assert!(matches!(dialled, Err(DialError::Moved { .. })), "{dialled:?}");
-        soon(one.connect(&address(&two), traffic)).await.unwrap();
+        let connection = soon(one.connect(&address(&two), traffic)).await.unwrap();
+        one.peer_moved(&address(&two));
+        assert_eq!(connection.close_reason(), None, "a connection to the new address stays");
     }
 }
 

@@ -54,7 +54,7 @@ const EVERY: &str = "Global options (quorla --help has the details)";
                   --profile   QUORLA_PROFILE, else the cluster that was started or chosen last\n              \
                   (`quorla dev` while it runs, `quorla login`, `quorla profile use`)\n  \
                   --output    QUORLA_OUTPUT, else a table on a terminal, tab-separated in a pipe\n  \
-                  --timeout   30s if the cluster does not answer; no limit for commands that wait\n\n\
+                  --timeout   5s to connect, then 30s for each answer; no limit for commands that wait\n\n\
                   Exit codes: 0 ok, 1 other failure, 2 usage, 3 not found, 4 denied, 5 conflict, 6 unreachable or no \
                   quorum, 7 wait timed out, 8 over a limit, 9 outcome unknown, 10 job failed, 11 job cancelled, \
                   12 deadline passed, 130 interrupted. `job run`, `call` and `step` pass the job's own code through, \

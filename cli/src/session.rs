@@ -151,6 +151,7 @@ impl Session {
     fn hurried(&self, mut options: Options) -> Options {
         if let Some(timeout_ms) = self.timeout_ms {
             options.rules.give_up_after_ms = timeout_ms;
+            options.connect_timeout_ms = options.connect_timeout_ms.max(timeout_ms);
             options.cuts_last_try = true;
         }
         options

@@ -42,6 +42,7 @@ fn of_status(status: &ClusterStatus, members: Option<&MembersView>) -> Vec<Findi
     found.extend(present().filter_map(lag));
     found.extend(present().filter_map(disk));
     found.extend(present().filter_map(limits));
+    found.extend(drains(present()));
     found.push(versions(present()));
     found
 }
@@ -134,6 +135,14 @@ fn limits(node: &NodeView) -> Option<Finding> {
     ))
 }
 
+/// A warning if there are nodes, and all of them are drained.
+fn drains<'n>(mut nodes: impl Iterator<Item = &'n NodeView>) -> Option<Finding> {
+    let first = nodes.next()?;
+    let remedy = format!("end a drain: quorla node undrain {}", first.name);
+    (first.draining && nodes.all(|node| node.draining))
+        .then(|| Finding::warning("drains", "all nodes are drained, so new jobs wait".to_owned(), remedy))
+}
+
 fn versions<'n>(nodes: impl Iterator<Item = &'n NodeView>) -> Finding {
     let versions: BTreeSet<&str> = nodes.filter_map(|node| node.version.as_deref()).collect();
     let found = versions.iter().copied().collect::<Vec<_>>().join(", ");
@@ -216,13 +225,16 @@ mod tests {
 
     #[test]
     fn a_cluster_that_is_well_has_no_finding() {
-        assert_eq!(faults(&status(well(), Some("n1"))), []);
+        let mut status = status(well(), Some("n1"));
+        assert_eq!(faults(&status), []);
+        status.nodes[0].draining = true;
+        assert_eq!(faults(&status), [], "the others take jobs");
     }
 
     #[test]
     fn each_trouble_is_found_and_only_that() {
         type Trouble = (fn(&mut ClusterStatus), &'static str, State);
-        let troubles: [Trouble; 9] = [
+        let troubles: [Trouble; 10] = [
             (|status| status.leader = None, "quorum", State::Problem),
             (|status| drop(status.nodes.pop()), "voters", State::Warning),
             (|status| status.nodes[1].http_address = None, "voters", State::Warning),
@@ -231,6 +243,7 @@ mod tests {
             (|status| status.nodes[2].lag = Some(LAG_MAX + 1), "lag", State::Warning),
             (|status| status.nodes[2].disk = NodeDisk::Low, "disk guard", State::Problem),
             (|status| status.nodes[2].labels.clear(), "control groups", State::Warning),
+            (|status| status.nodes.iter_mut().for_each(|node| node.draining = true), "drains", State::Warning),
             (|status| status.nodes[2].version = Some("1.1.0".into()), "versions", State::Warning),
         ];
         for (trouble, check, state) in troubles {

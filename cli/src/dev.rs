@@ -118,7 +118,7 @@ async fn serve(
         }
     }
     drop(signposts);
-    output.say(format!("stopping {}; running jobs have a second to end", names(&cluster)));
+    output.say(format!("stopping {}; running jobs get their kill signal, and a second to end", names(&cluster)));
     cluster.stop_telling(|left| output.say(format!("waiting for {} to end", left.join(", ")))).await.map(|()| Exit::OK)
 }
 

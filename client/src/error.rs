@@ -236,6 +236,7 @@ impl Error {
 
 fn still(attempts: Option<u32>) -> String {
     match attempts {
+        Some(1) => "1 attempt still runs there".to_owned(),
         Some(attempts) => format!("{attempts} attempts still run there"),
         None => "it is not known what runs there".to_owned(),
     }

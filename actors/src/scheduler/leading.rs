@@ -236,7 +236,8 @@ impl Leading {
     }
 
     fn lapse(&mut self, node: NodeId, epoch: Epoch) {
-        tracing::warn!(node = node.0, epoch = epoch.0, "a node's lease ran out");
+        let name = inspect(&*self.parts.replica, |ledger| Some(ledger.node(node)?.record().name.clone()));
+        tracing::warn!(name, node = node.0, epoch = epoch.0, "a node's lease ran out");
         ::metrics::counter!(metrics::LAPSES_DECIDED).increment(1);
         let (term, replica) = (self.term, Arc::clone(&self.parts.replica));
         self.tasks.spawn(async move {

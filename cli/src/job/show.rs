@@ -116,7 +116,8 @@ fn beginning(result: &Payload) -> String {
 
 /// Describes one attempt in a line.
 pub(super) fn describe(attempt: &AttemptView) -> String {
-    let mut text = format!("{} on {}", attempt.outcome, attempt.node);
+    let place = if attempt.outcome == AttemptOutcome::Moved { "away from" } else { "on" };
+    let mut text = format!("{} {place} {}", attempt.outcome, attempt.node);
     if let Some(code) = attempt.exit_code {
         text.push_str(&format!(", exit code {code}"));
     }

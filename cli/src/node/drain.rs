@@ -122,7 +122,7 @@ pub(super) async fn undrain(which: Undrain, session: &Session, output: &Output) 
 
 async fn dry_run(client: &Client, node: &str, output: &Output) -> Result<NodeWork, Fault> {
     let work = client.node_work(node).await?;
-    output.say(format!("quorla: this is a dry run; {node} stays as it is"));
+    output.say(format!("quorla: this is a dry run: it shows {node} as it is now, and does not check your options"));
     Ok(work)
 }
 

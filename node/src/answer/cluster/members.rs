@@ -65,7 +65,7 @@ impl Dispatch {
             HandOverError::NobodyFits => {
                 let who = to.map_or_else(|| "no other node can".to_owned(), |(name, _)| format!("{name} can't"));
                 ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {who} lead now"))
-                    .hint("Who votes and keeps up can: quorla cluster members")
+                    .hint("Choose a voter that answers and is up to date: quorla cluster members")
             }
             HandOverError::NotTaken => ErrorBody::new(ErrorCode::OutcomeUnknown, format!("{attempt}: {error}"))
                 .hint("See who leads: quorla cluster status"),

@@ -210,10 +210,12 @@ impl Task {
         let Some(leader) = leader.filter(|_| self.follow_leader && !found.welcome.is_leader) else {
             return found;
         };
-        match tokio::time::timeout(LEADER_DIAL_TIMEOUT, self.dial(leader)).await {
-            Ok(Ok(led)) => led,
-            _ => found,
-        }
+        self.dial_leader(leader).await.unwrap_or(found)
+    }
+
+    /// `None` if the leader does not answer quickly.
+    async fn dial_leader(&self, address: &str) -> Option<Connection> {
+        tokio::time::timeout(LEADER_DIAL_TIMEOUT, self.dial(address)).await.ok()?.ok()
     }
 
     /// Keeps asking who leads and where nodes are. Returns when the current connection was replaced by one to the leader.
@@ -226,7 +228,7 @@ impl Task {
             let Some((welcome, _)) = open.greet(&self.agent).await else { continue };
             self.addresses.learn(&open.address, &welcome.addresses);
             let Some(leader) = welcome.leader.filter(|_| !welcome.is_leader) else { continue };
-            if let Ok(Ok(led)) = tokio::time::timeout(LEADER_DIAL_TIMEOUT, self.dial(&leader)).await {
+            if let Some(led) = self.dial_leader(&leader).await {
                 self.publish(led);
                 return;
             }

@@ -99,7 +99,9 @@ pub(super) async fn connect(
     if let Some(connection) = slot.state.try_lock().ok().and_then(|state| state.live()) {
         return Ok(connection);
     }
-    let (owned, peer, moved_to) = (shared.clone(), peer.clone(), slot.moved_to.subscribe());
+    // Subscribed before the task starts, so that it misses no move.
+    let moved_to = slot.moved_to.subscribe();
+    let (owned, peer) = (shared.clone(), peer.clone());
     let attempt = async move {
         tokio::select! {
             dialled = dial_peer(&owned, &slot, &peer, traffic) => dialled,

@@ -191,3 +191,38 @@ async fn without_another_node_a_vote_goes_only_where_that_is_said_and_leadership
     assert_eq!(trial.ended(waits).await.node.as_ref(), Some(&leaver));
     trial.stop().await;
 }
+
+#[tokio::test]
+async fn a_drained_voter_is_not_chosen_as_the_next_leader() {
+    let mut trial = Trial::start(settings(3)).await;
+    let [drained, other] = followers_in_order(&trial).await;
+    trial.client.drain_node(&drained, None).await.unwrap();
+    all_followers_caught_up(&trial).await;
+    assert_eq!(trial.client.transfer_leader(None).await.unwrap(), other);
+    trial.client.undrain_node(&drained, None).await.unwrap();
+
+    let [drained, other] = followers_in_order(&trial).await;
+    trial.client.drain_node(&drained, None).await.unwrap();
+    all_followers_caught_up(&trial).await;
+    let leader = trial.leader().await;
+    trial.node(leader).stop().await.unwrap();
+    assert_eq!(name(&trial, trial.leader().await), other);
+    trial.stop().await;
+}
+
+/// The two followers, in the order in which a leader asks them to take over if nothing else distinguishes them.
+async fn followers_in_order(trial: &Trial) -> [String; 2] {
+    let mut members = trial.client.members().await.unwrap().members;
+    members.retain(|member| member.role == MemberRole::Voter);
+    members.sort_by_key(|member| member.storage);
+    members.into_iter().map(|member| member.node).collect::<Vec<_>>().try_into().unwrap()
+}
+
+async fn all_followers_caught_up(trial: &Trial) {
+    let has_caught_up = |member: &MemberView| member.up && member.lag == Some(0) && member.stalled_ms.is_none();
+    eventually_holds("all followers have the whole log", async || {
+        let members = trial.client.members().await.unwrap().members;
+        members.iter().filter(|member| member.role == MemberRole::Voter).all(has_caught_up)
+    })
+    .await;
+}

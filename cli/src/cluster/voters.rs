@@ -17,7 +17,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster voters           
     vote continue as learners.";
 
 pub(super) const TRANSFER_EXAMPLES: &str = "Examples:\n  quorla cluster transfer-leader\n  quorla cluster transfer-leader n2\n\n\
-    Writes pause for some milliseconds. Without a name, the most up-to-date voter becomes the leader.";
+    Writes pause for some milliseconds. Without a name, an up-to-date voter becomes the leader; voters that are \
+    drained or short of disk space are chosen last.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Voters {

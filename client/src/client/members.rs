@@ -34,7 +34,7 @@ impl Client {
         call_for!(self, Request::SetVoters(asked), None, Reply::Members)
     }
 
-    /// Lets another voter lead: this one, or the one that is best up to date. Gives the name of who leads then.
+    /// Makes the named voter the leader; without a name, the cluster chooses one. Returns the name of the new leader.
     ///
     /// # Errors
     /// [`Error::Refused`] with `not_found` when there is no such node, with `invalid_request` when it can't lead now.

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use quorla_consensus::{Consensus, HandOverError, Peer};
-use quorla_ledger::{Ledger, disk::DiskLevel, ids::NodeKey};
+use quorla_ledger::{disk::DiskLevel, ids::NodeKey};
+
+use crate::successor::Drawbacks;
 
 /// Between two looks: by then a follower that was behind may be no more.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -19,8 +21,7 @@ pub async fn give_up_leadership(consensus: Consensus) {
         if !leads_without_room(&consensus) {
             continue;
         }
-        // The one with the most room goes first.
-        match consensus.hand_over(|peer| consensus.inspect(|ledger| room_of(ledger, peer))).await {
+        match consensus.hand_over(|voter| with_room(&consensus, voter)).await {
             // Nobody was asked.
             Err(HandOverError::NobodyFits | HandOverError::NotLeader) => continue,
             Err(error) => tracing::warn!(%error, "this leader's disk is nearly full"),
@@ -39,9 +40,7 @@ fn leads_without_room(consensus: &Consensus) -> bool {
     own.is_some_and(|own| consensus.inspect(|ledger| ledger.disk_of(&NodeKey(own.node_key))) == DiskLevel::Critical)
 }
 
-/// How full a voter's disk is, where it has room. What a node said of its disk outlasts it.
-fn room_of(ledger: &Ledger, peer: &Peer) -> Option<DiskLevel> {
-    let key = NodeKey(peer.node_key);
-    let is_up = ledger.node_by_key(&key).is_some_and(|node| node.record().up);
-    Some(ledger.disk_of(&key)).filter(|level| is_up && *level < DiskLevel::Critical)
+/// The rank of a voter that is up and has room. For a node that is down, the ledger's disk level may be out of date.
+fn with_room(consensus: &Consensus, voter: &Peer) -> Option<Drawbacks> {
+    Some(Drawbacks::of(consensus, voter)).filter(|drawbacks| !drawbacks.is_disk_critical && !drawbacks.is_down)
 }

@@ -18,6 +18,7 @@ use crate::{
     answer::{Dispatch, NO_LEADER, NO_LEADER_HINT, refuse},
     clock::SystemClock,
     identity::KeyId,
+    successor::Drawbacks,
 };
 
 impl Dispatch {
@@ -57,10 +58,11 @@ impl Dispatch {
         Ok((self.applied_index(), Reply::LeaderMoved(name)))
     }
 
-    /// Lets another voter lead: this one, or the one that is best up to date.
+    /// Makes another voter the leader: the given one, or else the one with the least [`Drawbacks`].
     pub(crate) async fn hand_over(&self, attempt: &str, to: Option<(&str, NodeKey)>) -> Result<Peer, ErrorBody> {
-        let fits = |key: [u8; 32]| to.is_none_or(|(_, chosen)| chosen.0 == key).then_some(());
-        self.consensus.hand_over(|peer| fits(peer.node_key)).await.map_err(|error| match error {
+        let is_allowed = |voter: &Peer| to.is_none_or(|(_, chosen)| chosen.0 == voter.node_key);
+        let rank = |voter: &Peer| is_allowed(voter).then(|| Drawbacks::of(&self.consensus, voter));
+        self.consensus.hand_over(rank).await.map_err(|error| match error {
             HandOverError::NotLeader => self.not_leading(attempt),
             HandOverError::NobodyFits => {
                 let who = to.map_or_else(|| "no other node can".to_owned(), |(name, _)| format!("{name} can't"));

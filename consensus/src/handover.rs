@@ -143,6 +143,7 @@ mod tests {
             raft_id: *raft_id,
             matched_index: None,
             lag: *lag,
+            has_answered: true,
             stalled_since_ms: stalled.then_some(1),
             is_dead: false,
         };

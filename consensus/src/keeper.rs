@@ -129,6 +129,7 @@ impl Keeper {
                 raft_id: sight.raft_id,
                 matched_index: sight.matched_index,
                 lag: last_index.saturating_sub(sight.matched_index.unwrap_or(0)),
+                has_answered: sight.answered_ms.is_some() || sight.matched_index.is_some(),
                 stalled_since_ms: is_stalled.then(|| strides[&sight.raft_id]),
                 is_dead: still_ms > self.tuning.dead_after_ms,
             }

@@ -27,13 +27,22 @@ pub struct MemberProgress {
     pub raft_id: u64,
     /// The last entry that it is known to have.
     pub matched_index: Option<u64>,
-    /// Entries that it is behind the leader.
+    /// Entries that it is behind the leader, at most. Until it has answered this leader, that is the whole log.
     pub lag: u64,
+    /// Whether it has answered this leader at least once.
+    pub has_answered: bool,
     /// When it made progress last, by the leader's boot clock, where that is long ago, or it has not answered this leader yet;
     /// since the leadership began at the earliest.
     pub stalled_since_ms: Option<u64>,
     /// Whether it has made none for so long that it counts as dead (R25).
     pub is_dead: bool,
+}
+
+impl MemberProgress {
+    /// The lag, or `None` if this leader has not heard how much of the log the member has.
+    pub fn known_lag(&self) -> Option<u64> {
+        self.has_answered.then_some(self.lag)
+    }
 }
 
 /// A picture of the group, renewed four times a second and at every change of leadership or membership.

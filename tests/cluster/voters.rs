@@ -210,6 +210,26 @@ async fn a_drained_voter_is_not_chosen_as_the_next_leader() {
     trial.stop().await;
 }
 
+#[tokio::test]
+async fn the_lag_of_a_voter_that_never_answered_the_leader_is_unknown() {
+    let mut trial = Trial::start(settings(3)).await;
+    let [dead, next_leader] = followers_in_order(&trial).await;
+    let first_leader = trial.leader().await;
+    let dead_position = trial.position(&dead);
+    trial.node(dead_position).kill().await.unwrap();
+    trial.client.transfer_leader(Some(&next_leader)).await.unwrap();
+
+    let members = eventually("the former leader follows", async || {
+        let members = trial.client.members().await.ok()?.members;
+        let follows = |member: &MemberView| member.node == name(&trial, first_leader) && member.lag == Some(0);
+        members.iter().any(follows).then_some(members)
+    })
+    .await;
+    assert_eq!(members.iter().find(|member| member.node == dead).unwrap().lag, None);
+    assert_eq!(trial.view_of(dead_position).await.lag, None);
+    trial.stop().await;
+}
+
 /// The two followers, in the order in which a leader asks them to take over if nothing else distinguishes them.
 async fn followers_in_order(trial: &Trial) -> [String; 2] {
     let mut members = trial.client.members().await.unwrap().members;

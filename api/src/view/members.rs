@@ -38,7 +38,7 @@ pub struct MemberView {
     pub role: MemberRole,
     /// The id of the storage: a node that comes back with an empty directory has another one.
     pub storage: Option<u64>,
-    /// Log entries that it is behind the leader.
+    /// Log entries that it is behind the leader. Unknown until it has answered the current leader.
     pub lag: Option<u64>,
     /// For how long it has made no progress in the log, in milliseconds, where that is long.
     pub stalled_ms: Option<u64>,

@@ -104,7 +104,7 @@ impl Dispatch {
                     node: name_of(ledger, key),
                     role,
                     storage: storage.map(|id| id.0),
-                    lag: progress.map(|progress| progress.lag),
+                    lag: progress.and_then(MemberProgress::known_lag),
                     stalled_ms: progress.and_then(|progress| stalled_ms(progress, now_ms)),
                     reachable: key.0 == self.about.key.0 || reachable.contains(&KeyId(key.0)),
                     up: is_up,

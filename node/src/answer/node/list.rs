@@ -1,7 +1,7 @@
 //! All nodes: what the ledger, gossip and the nodes themselves say of each.
 
 use quorla_client::{ErrorBody, NodeDisk, NodeRole, NodeView, ReadLevel, Reply};
-use quorla_consensus::{Peer, Role, Status};
+use quorla_consensus::{MemberProgress, Peer, Role, Status};
 use quorla_ledger::{disk::DiskLevel, record::NodeRecord};
 
 use crate::{
@@ -46,7 +46,7 @@ impl Dispatch {
                 None => is_self.then(|| self.about.http_address.clone()),
             },
             applied_index: if is_self { Some(self.applied_index()) } else { progress.and_then(|it| it.matched_index) },
-            lag: progress.map(|progress| progress.lag),
+            lag: progress.and_then(MemberProgress::known_lag),
             slots_used: record.capacity.slots.saturating_sub(free.slots),
             slots_total: record.capacity.slots,
             cpu_milli_total: u32::try_from(record.capacity.cpu.0).unwrap_or(u32::MAX),

@@ -81,7 +81,8 @@ async fn is_forgotten(client: &Client, node: &str) -> Result<bool, Fault> {
 fn survives_a_failure(members: &[MemberView], removed: &str) -> bool {
     let voters = members.iter().filter(|member| votes(member) && member.node != removed);
     let majority = voters.clone().count() / 2 + 1;
-    voters.filter(|voter| voter.up).count() > majority
+    // The lease of a dead node lasts for several more seconds, but the leader soon notices that it makes no progress.
+    voters.filter(|voter| voter.up && voter.stalled_ms.is_none()).count() > majority
 }
 
 fn document(removal: &Removal) -> Document {
@@ -117,5 +118,12 @@ mod tests {
             members.extend((0..up + down).map(|number| member("other", MemberRole::Voter, number < up)));
             assert_eq!(survives_a_failure(&members, "removed"), survives, "{up} up, {down} down");
         }
+    }
+
+    #[test]
+    fn a_stalled_voter_does_not_help_although_its_lease_holds() {
+        let mut members = vec![member("other", MemberRole::Voter, true); 3];
+        members[0].stalled_ms = Some(2_000);
+        assert!(!survives_a_failure(&members, "removed"));
     }
 }

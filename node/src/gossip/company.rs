@@ -78,8 +78,8 @@ impl Company {
     /// # Panics
     /// The second time.
     pub async fn gossip(&self) -> Result<(), GossipError> {
-        let Shared { settings, endpoint, address, gossip, tasks, .. } = &*self.shared;
-        let wire = QuicWire::new(endpoint.clone(), tasks.clone());
+        let Shared { settings, endpoint, address, gossip, tasks, stopping, .. } = &*self.shared;
+        let wire = QuicWire::new(endpoint.clone(), tasks.clone(), stopping.clone());
         let started = Gossip::start(settings, *address, &wire).await?;
         assert!(gossip.set(started).is_ok(), "a node begins to gossip once");
         self.see(|_| vec![self.own().clone()]);

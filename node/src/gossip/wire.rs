@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use chitchat::transport::{Socket, Transport};
 use chitchat::{ChitchatMessage, Deserializable, Serializable};
 use tokio::sync::{Semaphore, mpsc};
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::endpoint::{Endpoint, GOSSIP_CHANNEL, GossipMessage};
@@ -24,14 +25,15 @@ pub(super) struct QuicWire {
     endpoint: Endpoint,
     incoming: Mutex<Option<mpsc::Receiver<GossipMessage>>>,
     tasks: TaskTracker,
+    stopping: CancellationToken,
 }
 
 impl QuicWire {
-    /// Routes the endpoint's gossip messages here. Once for each endpoint.
-    pub(super) fn new(endpoint: Endpoint, tasks: TaskTracker) -> Self {
+    /// Routes the endpoint's gossip messages here. Once for each endpoint. `stopping` cancels all sends.
+    pub(super) fn new(endpoint: Endpoint, tasks: TaskTracker, stopping: CancellationToken) -> Self {
         let (queue, incoming) = mpsc::channel(QUEUED_MAX);
         endpoint.routes().to_gossip(queue);
-        Self { endpoint, incoming: Mutex::new(Some(incoming)), tasks }
+        Self { endpoint, incoming: Mutex::new(Some(incoming)), tasks, stopping }
     }
 }
 
@@ -45,6 +47,7 @@ impl Transport for QuicWire {
             incoming,
             sending: Arc::new(Semaphore::new(SENDING_MAX)),
             tasks: self.tasks.clone(),
+            stopping: self.stopping.clone(),
         }))
     }
 }
@@ -54,6 +57,7 @@ struct QuicSocket {
     incoming: mpsc::Receiver<GossipMessage>,
     sending: Arc<Semaphore>,
     tasks: TaskTracker,
+    stopping: CancellationToken,
 }
 
 #[async_trait]
@@ -63,12 +67,12 @@ impl Socket for QuicSocket {
             return Ok(());
         };
         let endpoint = self.endpoint.clone();
-        self.tasks.spawn(async move {
+        self.tasks.spawn(self.stopping.clone().run_until_cancelled_owned(async move {
             let _permit = permit;
             if let Err(error) = deliver(&endpoint, to, &message.serialize_to_vec()).await {
                 tracing::debug!(%to, %error, "gossip message lost");
             }
-        });
+        }));
         Ok(())
     }
 

@@ -13,6 +13,8 @@ use crate::identity::Role;
 
 /// TLS alerts travel as QUIC errors 0x100 + alert (RFC 9001, section 4.8).
 const CRYPTO_ERROR: u64 = 0x100;
+/// Replaces the application's own code and reason if it closes a connection during the handshake (RFC 9000, section 10.2.3).
+const APPLICATION_ERROR: u64 = 0xc;
 
 /// Why a peer was not let in, or why it did not let us in.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,6 +48,8 @@ pub enum Refusal {
     Unavailable,
     /// No answer in time.
     TimedOut,
+    /// The other side closed the connection without a reason, as it does when it cancels a dial.
+    Closed,
     /// Anything else; the words are QUIC's.
     Other(String),
 }
@@ -76,6 +80,8 @@ impl Refusal {
             Some(120) => Self::WrongAlpn,
             Some(42 | 43 | 46 | 49 | 51) => Self::BadCertificate(reason.to_owned()),
             _ if code == 2 => Self::TooMany,
+            _ if code == APPLICATION_ERROR => Self::Closed,
+            _ if reason.is_empty() => Self::Other(format!("QUIC error {code:#x}")),
             _ => Self::Other(reason.to_owned()),
         }
     }
@@ -88,6 +94,7 @@ impl Refusal {
             Ok(code::WRONG_CLUSTER) => Self::WrongCluster,
             Ok(code::TOO_MANY) => Self::TooMany,
             Ok(code::SHUTDOWN | code::NOT_READY) => Self::Unavailable,
+            _ if reason.is_empty() => Self::Closed,
             _ => Self::Other(String::from_utf8_lossy(reason).into_owned()),
         }
     }
@@ -131,6 +138,7 @@ impl fmt::Display for Refusal {
             Self::TooMany => f.write_str("too many connections"),
             Self::Unavailable => f.write_str("the node is starting or shutting down"),
             Self::TimedOut => f.write_str("no answer in time"),
+            Self::Closed => f.write_str("the other side closed the connection"),
             Self::Other(why) => f.write_str(why),
         }
     }
@@ -153,7 +161,9 @@ struct Window {
 
 impl RefusalLog {
     pub(super) fn write(&self, remote: SocketAddr, refusal: &Refusal) {
-        if let Some(suppressed) = self.admit(Instant::now()) {
+        if *refusal == Refusal::Closed {
+            tracing::debug!(%remote, "the other side closed the connection before it was admitted");
+        } else if let Some(suppressed) = self.admit(Instant::now()) {
             tracing::warn!(%remote, reason = %refusal, suppressed, "connection refused");
         }
     }
@@ -184,7 +194,7 @@ mod tests {
 
     use tokio::time::Instant;
 
-    use super::{CRYPTO_ERROR, LINES_PER_SECOND, Refusal, RefusalLog};
+    use super::{APPLICATION_ERROR, CRYPTO_ERROR, LINES_PER_SECOND, Refusal, RefusalLog};
 
     #[test]
     fn refusals_beyond_the_bound_are_counted_and_told_later() {
@@ -196,6 +206,13 @@ mod tests {
         assert_eq!(log.admit(start), None);
         assert_eq!(log.admit(start), None);
         assert_eq!(log.admit(start + Duration::from_secs(2)), Some(2));
+    }
+
+    #[test]
+    fn a_close_without_a_reason_is_still_explained() {
+        assert_eq!(Refusal::of_tls(APPLICATION_ERROR, ""), Refusal::Closed);
+        assert_eq!(Refusal::of_application(0, b""), Refusal::Closed);
+        assert_eq!(Refusal::of_tls(0xa, "").to_string(), "QUIC error 0xa");
     }
 
     #[test]

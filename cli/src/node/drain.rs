@@ -135,7 +135,7 @@ async fn no_other_node_takes_jobs(client: &Client, node: &str) -> bool {
 pub(super) fn document(work: &NodeWork) -> Document {
     let mut table = Table::pairs();
     table.pair("node", &work.node);
-    table.pair("gets new jobs", if work.draining { "no" } else { "yes" });
+    table.pair("draining", if work.draining { "yes" } else { "no" });
     table.maybe("drain", work.drain.as_ref().map(drain_words));
     table.pair("attempts there", work.attempts);
     for job in &work.jobs {

@@ -5,6 +5,7 @@ mod connection;
 mod load;
 
 use std::path::PathBuf;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -44,6 +45,10 @@ enum Workload {
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
+    // Otherwise a wrong path would be noticed only after Quorla's first round.
+    let version = Command::new(&arguments.nats).arg("--version").output();
+    let version = version.with_context(|| format!("start {}", arguments.nats.display()))?;
+    eprint!("{}", String::from_utf8_lossy(&version.stdout));
     println!("| workload | in flight | Quorla/s | NATS/s | Quorla / NATS | lowest and highest round |");
     println!("|---|---|---|---|---|---|");
     for workload in arguments.workload.as_ref().map_or(Workload::value_variants(), std::slice::from_ref) {

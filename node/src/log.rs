@@ -88,8 +88,8 @@ pub fn start(config: &LogConfig) -> Result<Option<LogFile>, LogError> {
 
 /// Verbose libraries, and the level that they log at unless the filter names them.
 const TALKATIVE: [(&str, LevelFilter); 3] = [
-    // Logs each link between nodes, which is only made to answer one question.
-    ("ractor_cluster", LevelFilter::WARN),
+    // Warns at the end of each link between nodes, although links are only made to answer a question and then closed.
+    ("ractor_cluster", LevelFilter::ERROR),
     // Logs each heartbeat that a dead node does not answer, four a second. Our own lines report lost members.
     ("openraft", LevelFilter::ERROR),
     // Logs an error for each message that arrives while a node stops. If Raft fails, `openraft::core` logs the cause.
@@ -194,7 +194,7 @@ mod tests {
             ("info,openraft::core=warn", false, true),
         ] {
             let filter = without_noise(filter.parse().unwrap());
-            assert_eq!(filter.would_enable("ractor_cluster::node", &Level::INFO), links, "{filter}");
+            assert_eq!(filter.would_enable("ractor_cluster::node", &Level::WARN), links, "{filter}");
             assert_eq!(filter.would_enable("openraft::core", &Level::WARN), heartbeats, "{filter}");
             assert!(filter.would_enable("openraft::core", &Level::ERROR), "{filter}");
             assert!(filter.would_enable("quorla_node", &Level::INFO), "{filter}");

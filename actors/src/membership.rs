@@ -6,6 +6,7 @@
 
 mod autopilot;
 mod members;
+mod successor;
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,6 +22,7 @@ use crate::{
 
 pub use autopilot::{Terms, next_change, wants_storage};
 pub use members::{Change, Members};
+pub use successor::Drawbacks;
 
 /// Between two looks at the group.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -46,7 +46,11 @@ impl Consensus {
         // The next voter must be asked before this node starts an election.
         let patience = TAKEN_OVER_MAX.min(Duration::from_millis(self.raft().config().election_timeout_min * 9 / 10));
         for successor in &successors {
-            tracing::info!(successor = successor.raft_id, "leadership is handed over");
+            tracing::info!(
+                address = successor.address,
+                raft_id = successor.raft_id,
+                "asking a voter to take over as leader"
+            );
             let asked = self.raft().trigger().transfer_leader(successor.raft_id).await;
             asked.map_err(|_| HandOverError::NotLeader)?;
             let taken_over = status.wait_for(is_led_elsewhere);

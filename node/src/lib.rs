@@ -13,7 +13,6 @@
 //! backup   copies of the ledger in a directory or an object store, and a cluster out of one
 //! recovery going on from one copy of the ledger when a majority is gone for good
 //! source   the ledger as this node reaches it: a replica of its own, or what members say
-//! successor  which voter should lead next
 //! remote   nodes that hold no ledger and only work
 //! trust    certificates renew, roots rotate, tokens let in, revoked keys stay out
 //! abilities  what limits this node can enforce, as labels
@@ -54,7 +53,6 @@ pub mod remote;
 pub mod run;
 pub mod session;
 pub mod source;
-mod successor;
 pub mod terminal;
 pub mod transport;
 pub mod trust;

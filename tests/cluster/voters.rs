@@ -193,21 +193,23 @@ async fn without_another_node_a_vote_goes_only_where_that_is_said_and_leadership
 }
 
 #[tokio::test]
-async fn a_drained_voter_is_not_chosen_as_the_next_leader() {
-    let mut trial = Trial::start(settings(3)).await;
-    let [drained, other] = followers_in_order(&trial).await;
-    trial.client.drain_node(&drained, None).await.unwrap();
-    all_followers_caught_up(&trial).await;
-    assert_eq!(trial.client.transfer_leader(None).await.unwrap(), other);
-    trial.client.undrain_node(&drained, None).await.unwrap();
-
-    let [drained, other] = followers_in_order(&trial).await;
-    trial.client.drain_node(&drained, None).await.unwrap();
-    all_followers_caught_up(&trial).await;
-    let leader = trial.leader().await;
-    trial.node(leader).stop().await.unwrap();
-    assert_eq!(name(&trial, trial.leader().await), other);
-    trial.stop().await;
+async fn a_leader_asks_a_drained_voter_last_to_take_over() {
+    for stops in [false, true] {
+        let mut trial = Trial::start(settings(3)).await;
+        let [drained, other] = followers_in_order(&trial).await;
+        trial.client.drain_node(&drained, None).await.unwrap();
+        all_followers_caught_up(&trial).await;
+        let (leader, expected) = (trial.leader().await, trial.view_of(trial.position(&other)).await.raft_id.unwrap());
+        match stops {
+            true => trial.node(leader).stop().await.unwrap(),
+            false => drop(trial.client.transfer_leader(None).await.unwrap()),
+        }
+        // The log says which voter was asked first. On a slow machine, another one may still win the election.
+        let log = std::fs::read_to_string(&trial.cluster.nodes()[leader].log).unwrap();
+        let asked = log.lines().find(|line| line.contains("asking a voter to take over")).unwrap();
+        assert!(asked.ends_with(&format!("raft_id={expected}")), "stops: {stops}; {asked}");
+        trial.stop().await;
+    }
 }
 
 #[tokio::test]

@@ -27,7 +27,7 @@ use tokio::{sync::watch, task::JoinSet};
 
 use super::{Leader, Leadership, Replica, Unanswered};
 use crate::{
-    membership::{Change, Group, Members, wants_storage},
+    membership::{Change, Drawbacks, Group, Members, wants_storage},
     planning::retention::History,
 };
 
@@ -128,8 +128,8 @@ impl Group for ConsensusReplica {
                 Change::Forget(id) => self.consensus.remove(id.0).await,
                 Change::HandOver(ids) => {
                     let ids = plain(ids);
-                    let handed = self.consensus.hand_over(|peer| ids.contains(&peer.raft_id).then_some(())).await;
-                    if let Err(error) = handed {
+                    let rank = |voter: &Peer| ids.contains(&voter.raft_id).then(|| drawbacks(&self.consensus, voter));
+                    if let Err(error) = self.consensus.hand_over(rank).await {
                         tracing::info!(%error, "this node goes on leading");
                     }
                     return;
@@ -168,6 +168,11 @@ impl History for View {
         let oldest = self.first_records(table, max);
         oldest.inspect_err(|error| tracing::warn!(%error, "read the oldest records")).unwrap_or_default()
     }
+}
+
+/// The rank of a voter as the next leader, for [`Consensus::hand_over`].
+pub fn drawbacks(consensus: &Consensus, voter: &Peer) -> Drawbacks {
+    consensus.inspect(|ledger| Drawbacks::of(ledger, &NodeKey(voter.node_key)))
 }
 
 /// The members, where this node leads a cluster that was founded.

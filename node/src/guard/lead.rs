@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use quorla_consensus::{Consensus, HandOverError, Peer};
+use quorla_actors::replica::drawbacks;
+use quorla_consensus::{Consensus, HandOverError};
 use quorla_ledger::{disk::DiskLevel, ids::NodeKey};
-
-use crate::successor::Drawbacks;
 
 /// Between two looks: by then a follower that was behind may be no more.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -21,7 +20,7 @@ pub async fn give_up_leadership(consensus: Consensus) {
         if !leads_without_room(&consensus) {
             continue;
         }
-        match consensus.hand_over(|voter| with_room(&consensus, voter)).await {
+        match consensus.hand_over(|voter| Some(drawbacks(&consensus, voter)).filter(|rank| rank.has_room())).await {
             // Nobody was asked.
             Err(HandOverError::NobodyFits | HandOverError::NotLeader) => continue,
             Err(error) => tracing::warn!(%error, "this leader's disk is nearly full"),
@@ -38,9 +37,4 @@ fn leads_without_room(consensus: &Consensus) -> bool {
     let status = status.borrow();
     let own = status.voters.iter().find(|peer| peer.raft_id == status.raft_id).filter(|_| status.is_leader());
     own.is_some_and(|own| consensus.inspect(|ledger| ledger.disk_of(&NodeKey(own.node_key))) == DiskLevel::Critical)
-}
-
-/// The rank of a voter that is up and has room. For a node that is down, the ledger's disk level may be out of date.
-fn with_room(consensus: &Consensus, voter: &Peer) -> Option<Drawbacks> {
-    Some(Drawbacks::of(consensus, voter)).filter(|drawbacks| !drawbacks.is_disk_critical && !drawbacks.is_down)
 }

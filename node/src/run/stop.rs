@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use quorla_actors::replica::drawbacks;
 use quorla_consensus::{Consensus, HandOverError};
 
 use super::Node;
-use crate::successor::Drawbacks;
 
 /// Whether others stay when a node stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub(super) async fn hand_over(consensus: &Consensus) {
     if consensus.status().borrow().leader.is_none() {
         return;
     }
-    match consensus.hand_over(|voter| Some(Drawbacks::of(consensus, voter))).await {
+    match consensus.hand_over(|voter| Some(drawbacks(consensus, voter))).await {
         Ok(_) | Err(HandOverError::NotLeader | HandOverError::NobodyFits) => {}
         Err(error) => tracing::warn!(%error, "the others elect"),
     }

@@ -3,7 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use quorla_actors::{membership::Members, replica::members_seen};
+use quorla_actors::{
+    membership::Members,
+    replica::{drawbacks, members_seen},
+};
 use quorla_client::{
     ErrorBody, ErrorCode, MemberRole, MemberView, MemberWish, MembersView, ReadLevel, Reply, SetVoters,
 };
@@ -18,7 +21,6 @@ use crate::{
     answer::{Dispatch, NO_LEADER, NO_LEADER_HINT, refuse},
     clock::SystemClock,
     identity::KeyId,
-    successor::Drawbacks,
 };
 
 impl Dispatch {
@@ -58,10 +60,10 @@ impl Dispatch {
         Ok((self.applied_index(), Reply::LeaderMoved(name)))
     }
 
-    /// Makes another voter the leader: the given one, or else the one with the least [`Drawbacks`].
+    /// Makes another voter the leader: the given one, or else the one with the best rank.
     pub(crate) async fn hand_over(&self, attempt: &str, to: Option<(&str, NodeKey)>) -> Result<Peer, ErrorBody> {
         let is_allowed = |voter: &Peer| to.is_none_or(|(_, chosen)| chosen.0 == voter.node_key);
-        let rank = |voter: &Peer| is_allowed(voter).then(|| Drawbacks::of(&self.consensus, voter));
+        let rank = |voter: &Peer| is_allowed(voter).then(|| drawbacks(&self.consensus, voter));
         self.consensus.hand_over(rank).await.map_err(|error| match error {
             HandOverError::NotLeader => self.not_leading(attempt),
             HandOverError::NobodyFits => {

@@ -27,7 +27,7 @@ pub struct MemberProgress {
     pub raft_id: u64,
     /// The last entry that it is known to have.
     pub matched_index: Option<u64>,
-    /// Entries that it is behind the leader, at most. Until it has answered this leader, that is the whole log.
+    /// An upper bound on the entries that it is behind the leader: the whole log until it has answered.
     pub lag: u64,
     /// Whether it has answered this leader at least once.
     pub has_answered: bool,
@@ -39,7 +39,7 @@ pub struct MemberProgress {
 }
 
 impl MemberProgress {
-    /// The lag, or `None` if this leader has not heard how much of the log the member has.
+    /// The lag; `None` until the member has answered this leader.
     pub fn known_lag(&self) -> Option<u64> {
         self.has_answered.then_some(self.lag)
     }

@@ -90,9 +90,9 @@ groups:
             The copy of the ledger (the database of jobs) on {{ $labels.node }} is more than 10,000 entries behind the
             leader. Jobs run as usual, but this node can't replace the leader until it has caught up.
           do: >-
-            Run `quorla cluster members --watch`. If LAG is missing, check that the node runs. If it does not shrink,
-            check the network of the node, and measure its disk:
-            run `quorla doctor --config /etc/quorla/cluster.toml` on its machine.
+            Run `quorla cluster members --watch`. If LAG shows `-`, check that the node is running. If LAG does not
+            shrink, check the network of the node, and measure its disk: run
+            `quorla doctor --config /etc/quorla/cluster.toml` on its machine.
       - alert: QuorlaNodeAppliesLate
         expr: quorla_apply_lag_entries > 10000
         for: 2m

@@ -219,7 +219,10 @@ async fn the_lag_of_a_voter_that_never_answered_the_leader_is_unknown() {
     let first_leader = trial.leader().await;
     let dead_position = trial.position(&dead);
     trial.node(dead_position).kill().await.unwrap();
-    trial.client.transfer_leader(Some(&next_leader)).await.unwrap();
+    eventually_holds("the other follower leads", async || {
+        trial.client.transfer_leader(Some(&next_leader)).await.is_ok()
+    })
+    .await;
 
     let members = eventually("the former leader follows", async || {
         let members = trial.client.members().await.ok()?.members;
@@ -228,7 +231,9 @@ async fn the_lag_of_a_voter_that_never_answered_the_leader_is_unknown() {
     })
     .await;
     assert_eq!(members.iter().find(|member| member.node == dead).unwrap().lag, None);
-    assert_eq!(trial.view_of(dead_position).await.lag, None);
+    let nodes = trial.client.nodes().await.unwrap();
+    let has_lag = |name: &str| nodes.iter().any(|node| node.name == name && node.lag.is_some());
+    assert_eq!((has_lag(&dead), has_lag(&name(&trial, first_leader))), (false, true), "{nodes:?}");
     trial.stop().await;
 }
 

@@ -70,7 +70,7 @@ pub struct NodeView {
     pub http_address: Option<String>,
     /// Log index: the last applied entry for the node that answers, and the last replicated entry for other nodes.
     pub applied_index: Option<u64>,
-    /// Log entries that it is behind the leader. Unknown until it has answered the current leader.
+    /// Log entries that it is behind the leader. Only the leader knows this, once the node has answered it.
     pub lag: Option<u64>,
     /// Slots that attempts hold.
     pub slots_used: u32,

@@ -59,7 +59,7 @@ pub(super) async fn run(remove: Remove, session: &Session, output: &Output) -> R
         && !survives_a_failure(&view.members, &removal.node)
     {
         output.say(format!(
-            "warning: without {}, the cluster has no voter to spare; add a node, or restart voters that are down",
+            "warning: without {}, the cluster has no voter to spare; add a node, or restart voters that are down or stalled",
             removal.node
         ));
     }
@@ -81,7 +81,7 @@ async fn is_forgotten(client: &Client, node: &str) -> Result<bool, Fault> {
 fn survives_a_failure(members: &[MemberView], removed: &str) -> bool {
     let voters = members.iter().filter(|member| votes(member) && member.node != removed);
     let majority = voters.clone().count() / 2 + 1;
-    // The lease of a dead node lasts for several more seconds, but the leader soon notices that it makes no progress.
+    // A dead node counts as stalled after about 5 seconds, but as up until its lease expires after 10.
     voters.filter(|voter| voter.up && voter.stalled_ms.is_none()).count() > majority
 }
 

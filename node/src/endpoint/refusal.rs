@@ -13,7 +13,8 @@ use crate::identity::Role;
 
 /// TLS alerts travel as QUIC errors 0x100 + alert (RFC 9001, section 4.8).
 const CRYPTO_ERROR: u64 = 0x100;
-/// Replaces the application's own code and reason if it closes a connection during the handshake (RFC 9000, section 10.2.3).
+/// QUIC sends this code instead of the application's code and reason if a connection is closed during the handshake
+/// (RFC 9000, section 10.2.3).
 const APPLICATION_ERROR: u64 = 0xc;
 
 /// Why a peer was not let in, or why it did not let us in.
@@ -162,6 +163,7 @@ struct Window {
 impl RefusalLog {
     pub(super) fn write(&self, remote: SocketAddr, refusal: &Refusal) {
         if *refusal == Refusal::Closed {
+            // These lines are not limited, so that they can't suppress warnings.
             tracing::debug!(%remote, "the other side closed the connection before it was admitted");
         } else if let Some(suppressed) = self.admit(Instant::now()) {
             tracing::warn!(%remote, reason = %refusal, suppressed, "connection refused");

@@ -136,10 +136,13 @@ pub(crate) fn node_rows(nodes: &[NodeView]) -> Table {
     table
 }
 
-/// The node's role, and what is unusual: a drain, a full disk, or no contact. A node that is gone is not also shown as
-/// unreachable.
+/// The node's role, and what is unusual: a shutdown, a drain, a full disk, or no contact. A node that is gone is not also
+/// shown as unreachable.
 fn role(node: &NodeView) -> String {
     let mut words = node.role.to_string();
+    if node.stopping {
+        words.push_str(", stopping");
+    }
     if let Some(drain) = &node.drain {
         words.push_str(&format!(", {}", drain_words(drain)));
     }

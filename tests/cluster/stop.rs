@@ -121,7 +121,7 @@ async fn a_node_that_is_asked_to_stop_lets_what_runs_end_and_moves_the_rest_at_n
     let client = trial.client.clone();
     let goes_on = async {
         eventually_holds("it takes nothing new", async || {
-            client.node(&name).await.is_ok_and(|node| node.state == NodeState::Stopping)
+            client.node(&name).await.is_ok_and(|node| node.state == NodeState::Stopping && node.node.stopping)
         })
         .await;
         short.open();

@@ -171,7 +171,7 @@ fn node() -> quorla_client::NodeView {
         "applied_index": 1, "lag": 0, "slots_used": 0, "slots_total": 1, "cpu_milli_total": 1, "memory_bytes_total": 1,
         "reachable": true, "unreachable_ms": null, "draining": false, "labels": {}, "rss_bytes": null, "version": null,
         "disk": "fine", "drain": null, "command_version": 2, "counted_resources": {"gpu": 2},
-        "counted_resources_free": {"gpu": 1}}"#;
+        "counted_resources_free": {"gpu": 1}, "stopping": true}"#;
     serde_json::from_str(json).unwrap()
 }
 

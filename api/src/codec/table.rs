@@ -112,7 +112,7 @@ pub const GROWTH: Growth = Growth::new(&[
     ("Lack", &[("Counted", 2)]),
     ("MetaRecord", &[("state_bytes", 2)]),
     ("NodeResources", &[("counted_resources", 2)]),
-    ("NodeView", &[("counted_resources", 2), ("counted_resources_free", 2)]),
+    ("NodeView", &[("counted_resources", 2), ("counted_resources_free", 2), ("stopping", 2)]),
     ("OutputPage", &[("restarts", 2), ("result", 2)]),
     ("PauseView", &[("by_name", 2)]),
     ("QueueView", &[("delayed", 2), ("limits", 2)]),

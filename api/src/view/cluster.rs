@@ -104,6 +104,9 @@ pub struct NodeView {
     /// Those of them that no attempt has.
     #[serde(default)]
     pub counted_resources_free: CountedResources,
+    /// Whether it is shutting down: it gets no new jobs, and its process ends once its running jobs have ended or moved.
+    #[serde(default)]
+    pub stopping: bool,
 }
 
 /// The cluster as the answering node sees it.

@@ -60,6 +60,7 @@ fn row(visit: &Visit, node: &NodeView) -> Markup {
             td.top {
                 @if node.role == NodeRole::Gone { span.failed { "down" } }
                 @else if !node.reachable { span.failed { "not answering" } }
+                @else if node.stopping { span.held { "stopping" } }
                 @else if let Some(drain) = &node.drain {
                     span.held { "draining" } " for " (visit.clock.since(drain.since_ms))
                     @if let Some(by) = &drain.by { ", by " (text(&who(by))) }

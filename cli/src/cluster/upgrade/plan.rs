@@ -114,6 +114,9 @@ fn against(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Vec
         against.push(format!("only {ready} voters are up to date: while one restarts there would be no majority"));
     }
     for node in &status.nodes {
+        if node.stopping {
+            against.push(format!("{} is shutting down: wait until it has restarted", node.name));
+        }
         if node.drain.is_some() && node.slots_used > 0 {
             against.push(format!("{} is draining: its jobs need room on the other nodes", node.name));
         }
@@ -124,8 +127,9 @@ fn against(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Vec
     against
 }
 
+/// After a clean stop, `up` is false at once; gossip and the leader notice it only seconds later.
 fn keeps_up(member: &MemberView) -> bool {
-    member.reachable && member.stalled_ms.is_none() && member.lag.unwrap_or(0) <= LAG_MAX
+    member.up && member.reachable && member.stalled_ms.is_none() && member.lag.unwrap_or(0) <= LAG_MAX
 }
 
 fn lasting(status: &ClusterStatus, build: &Build) -> Vec<String> {
@@ -220,7 +224,9 @@ mod tests {
     #[test]
     fn what_speaks_against_a_restart_is_said_and_none_is_next() {
         type Trouble = (fn(&mut ClusterStatus, &mut [MemberView]), &'static str);
-        let troubles: [Trouble; 6] = [
+        let troubles: [Trouble; 8] = [
+            (|status, _| status.nodes[1].stopping = true, "n2 is shutting down"),
+            (|_, members| members[1].up = false, "no majority"),
             (|status, _| status.leader = None, "no leader"),
             (|_, members| members[1].reachable = false, "no majority"),
             (|_, members| members[1].lag = Some(LAG_MAX + 1), "no majority"),

@@ -1,13 +1,13 @@
 //! All nodes: what the ledger, gossip and the nodes themselves say of each.
 
-use quorla_client::{ErrorBody, NodeDisk, NodeRole, NodeView, ReadLevel, Reply};
+use quorla_client::{ErrorBody, NodeDisk, NodeRole, NodeState, NodeView, ReadLevel, Reply};
 use quorla_consensus::{MemberProgress, Peer, Role, Status};
 use quorla_ledger::{disk::DiskLevel, record::NodeRecord};
 
 use crate::{
     answer::{
         Dispatch,
-        node::{drain, inspections::Inspected},
+        node::{drain, inspections::Inspected, state},
     },
     identity::KeyId,
 };
@@ -76,6 +76,7 @@ impl Dispatch {
             command_version: Some(record.command_version),
             counted_resources: record.capacity.counted_resources.clone(),
             counted_resources_free: free.counted_resources,
+            stopping: state(record) == NodeState::Stopping,
         }
     }
 }

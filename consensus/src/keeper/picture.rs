@@ -14,6 +14,8 @@ pub(super) fn take(consensus: &Consensus, metrics: &RaftMetrics, progress: Vec<M
     let members = membership.nodes().map(|(raft_id, member)| member.peer(*raft_id));
     let (voting, learning) = members.partition(|peer| voters.contains(&peer.raft_id));
     let is_joint = membership.get_joint_config().len() > 1;
+    // A new leader has committed nothing yet, but what it has applied was committed by an earlier one.
+    let committed = metrics.cluster_committed.as_ref().max(metrics.last_applied.as_ref());
     let role = role(metrics);
     let is_heard = consensus.router().route() != Route::Nowhere;
     let leader = metrics.current_leader.filter(|_| is_heard);
@@ -33,7 +35,7 @@ pub(super) fn take(consensus: &Consensus, metrics: &RaftMetrics, progress: Vec<M
         voters: voting,
         learners: learning,
         is_joint,
-        is_settled: !is_joint && metrics.membership_config.log_id().as_ref() <= metrics.cluster_committed.as_ref(),
+        is_settled: !is_joint && metrics.membership_config.log_id().as_ref() <= committed,
         progress,
         recovered: consensus.recovered(),
         queued_commands: consensus.proposer().queue.depth(),

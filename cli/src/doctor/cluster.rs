@@ -34,10 +34,10 @@ pub(super) async fn findings(client: &Client, known: &[String]) -> Result<Vec<Fi
     Ok(found)
 }
 
-/// `members` is `None` if the user is no administrator.
+/// `members` is `None` if there is no leader, or the user is no administrator.
 fn of_status(status: &ClusterStatus, members: Option<&MembersView>) -> Vec<Finding> {
     let present = || status.nodes.iter().filter(|node| node.role != NodeRole::Gone);
-    let mut found = vec![leader(status), voters(&voting(status, members))];
+    let mut found = vec![leader(status), majority(status, members)];
     found.extend(status.nodes.iter().filter_map(reach));
     found.extend(present().filter_map(lag));
     found.extend(present().filter_map(disk));
@@ -57,6 +57,17 @@ fn leader(status: &ClusterStatus) -> Finding {
                 on its machine. Only if their data is gone for good: quorla cluster recover",
         ),
     }
+}
+
+/// How many voters may fail. Without the list of members, it is unknown whether a node that is gone had a vote.
+fn majority(status: &ClusterStatus, members: Option<&MembersView>) -> Finding {
+    let gone = status.nodes.iter().filter(|node| node.role == NodeRole::Gone && node.raft_id.is_some());
+    let names = gone.map(|node| node.name.as_str()).collect::<Vec<_>>().join(" and ");
+    if members.is_some() || names.is_empty() {
+        return voters(&voting(status, members));
+    }
+    let found = format!("their number is unknown, because it may include {names}");
+    Finding::warning("voters", found, format!("start {names} again"))
 }
 
 /// The nodes that vote. For a node that is gone, only the list of members says whether it votes.
@@ -99,8 +110,9 @@ fn voters(voting: &[&NodeView]) -> Finding {
 
 fn reach(node: &NodeView) -> Option<Finding> {
     if node.role == NodeRole::Gone {
+        let found = format!("{} is gone: it has stopped, or its lease has expired", node.name);
         let remedy = "start it again, or remove it: quorla node remove";
-        return Some(Finding::warning("reach", format!("{} is gone: its lease has expired", node.name), remedy));
+        return Some(Finding::warning("reach", found, remedy));
     }
     let remedy = "check its process, and the network between the nodes";
     Some(Finding::problem("reach", format!("{} is {}", node.name, unreachable(node)?), remedy))
@@ -288,6 +300,14 @@ mod tests {
         let view = serde_json::json!({"voters_wanted": 3, "members": members, "is_changing": false});
         let view: MembersView = serde_json::from_value(view).unwrap();
         assert_eq!((voting(&status, Some(&view)).len(), voting(&status, None).len()), (3, 2));
+    }
+
+    #[test]
+    fn without_the_members_a_gone_node_makes_the_number_of_voters_unknown() {
+        let mut nodes = well();
+        nodes[2] = NodeView { raft_id: Some(3), ..node("n3", NodeRole::Gone) };
+        let finding = majority(&status(nodes, None), None);
+        assert_eq!(finding.found, "their number is unknown, because it may include n3");
     }
 
     #[test]

@@ -31,7 +31,7 @@ mod schedules;
 const ASSIGNMENTS_MAX: usize = 256;
 /// After a plan that found nothing, before the next one: planning looks at every node for each demand.
 const FRUITLESS_PAUSE: Millis = Millis(50);
-/// Between two looks at the oldest history, when the last one found nothing to remove. A large surplus ends it early.
+/// Between two looks at the oldest history, when the last one has caught up. A large surplus ends it early.
 const RETENTION_PAUSE: Millis = Millis(5_000);
 
 /// Expiries of jobs that are on their way together: one at a time would be slower than jobs can end.
@@ -125,7 +125,7 @@ pub struct Planner {
     plan_from: Option<PlanCursor>,
     permits: Permits,
     schedules: Schedules,
-    /// Kinds of history that held nothing to remove, until they are looked at again.
+    /// Kinds of history whose removal has caught up, until they are looked at again.
     retain_again_at: BTreeMap<Task, Millis>,
     asserted_upto: u64,
 }
@@ -230,7 +230,7 @@ impl Planner {
                 continue;
             }
             let commands = self.expiries(task, meta, history, now);
-            if commands.is_empty() {
+            if retention::catches_up(&commands) {
                 self.retain_again_at.insert(task, now.after(RETENTION_PAUSE));
             }
             proposals.extend(commands.into_iter().map(|command| Proposal::new(task, command)));
@@ -299,8 +299,8 @@ impl Planner {
         Some(Proposal::new(Task::AssertHash, Command::AssertHash { index, hash }))
     }
 
-    /// The commands that remove what is oldest of one kind. Jobs take the most commands, so several go at once, each with
-    /// jobs of its own.
+    /// The commands that remove what is oldest of one kind. For jobs and requests, several go at once; each has its own
+    /// records, so their order does not matter.
     fn expiries(&self, task: Task, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<Command> {
         let Self { retention, .. } = self;
         match task {
@@ -310,8 +310,9 @@ impl Planner {
                 each.map(|jobs| Command::ExpireJobs { jobs: jobs.to_vec() }).collect()
             }
             Task::ExpireRequests => {
-                let requests = retention.requests(meta, history, now, EXPIRED_RECORDS_MAX);
-                if requests.is_empty() { Vec::new() } else { vec![Command::ExpireRequests { requests }] }
+                let requests = retention.requests(meta, history, now);
+                let each = requests.chunks(EXPIRED_RECORDS_MAX);
+                each.map(|requests| Command::ExpireRequests { requests: requests.to_vec() }).collect()
             }
             Task::ExpireEvents => {
                 let pages = retention.event_pages(meta, history, now, EXPIRED_RECORDS_MAX);
@@ -339,7 +340,9 @@ impl Planner {
 
     /// Lets tasks with a large surplus go on. [`Self::retention_is_due`] can't see that itself, because it has no ledger.
     fn end_retention_pauses(&mut self, meta: &MetaRecord) {
-        self.retention.far_behind(meta).for_each(|task| _ = self.retain_again_at.remove(&task));
+        // While commands are on their way, the ledger still counts what they remove.
+        let idle = self.retention.far_behind(meta).filter(|task| !self.outstanding.contains_key(task));
+        idle.for_each(|task| _ = self.retain_again_at.remove(&task));
     }
 
     fn expiry_is_due(&self, task: Task, now: Millis) -> bool {

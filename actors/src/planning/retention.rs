@@ -6,13 +6,14 @@
 use quorla_ledger::{
     audit::{AuditHead, AuditRow},
     codec,
+    command::Command,
     event::EventPage,
     ids::{JobId, RequestId},
     ledger::{Records, Tables},
     limits::{
         AUDIT_AGE, AUDIT_BYTES, DEDUP_RECORDS_MAX, DEDUP_WINDOW, DELIVERY_WINDOW, ENDED_ARRAY_BYTES_MAX,
         ENDED_ARRAYS_MAX, ENDED_BYTES_MAX, ENDED_JOBS_AGE_MAX, ENDED_JOBS_MAX, ENDED_TASKS_MAX, EVENTS_AGE_MAX,
-        EVENTS_BYTES_MAX, EXPIRED_RECORDS_MAX,
+        EVENTS_BYTES_MAX, EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX,
     },
     memory::MemoryTables,
     record::{JobRecord, MetaRecord, Stored},
@@ -23,9 +24,11 @@ use quorla_ledger::{
 
 use super::Task;
 
-/// This many records beyond a limit end a pause of retention: a full command of requests, or ten of jobs. Otherwise a busy
-/// cluster builds up a backlog whose removal slows down other requests.
-pub(super) const SURPLUS_RECORDS_MAX: u64 = EXPIRED_RECORDS_MAX as u64;
+/// This many jobs beyond the limit end a pause of retention. Otherwise a busy cluster builds up a backlog whose removal slows
+/// down other requests.
+pub(super) const SURPLUS_JOBS_MAX: u64 = 10 * EXPIRED_JOBS_MAX as u64;
+/// The same for requests: four full commands. Twice as many gain nothing, and make the bursts longer.
+pub(super) const SURPLUS_REQUESTS_MAX: u64 = 4 * EXPIRED_RECORDS_MAX as u64;
 /// The same for limits in bytes: several hundred small jobs.
 pub(super) const SURPLUS_BYTES_MAX: Bytes = Bytes(256 << 10);
 
@@ -82,8 +85,8 @@ impl Retention {
     pub(super) fn far_behind(&self, meta: &MetaRecord) -> impl Iterator<Item = Task> + use<> {
         let Surplus { jobs, job_bytes, requests, event_bytes } = self.surplus(meta);
         let tasks = [
-            (jobs >= SURPLUS_RECORDS_MAX || job_bytes >= SURPLUS_BYTES_MAX).then_some(Task::ExpireJobs),
-            (requests >= SURPLUS_RECORDS_MAX).then_some(Task::ExpireRequests),
+            (jobs >= SURPLUS_JOBS_MAX || job_bytes >= SURPLUS_BYTES_MAX).then_some(Task::ExpireJobs),
+            (requests >= SURPLUS_REQUESTS_MAX).then_some(Task::ExpireRequests),
             (event_bytes >= SURPLUS_BYTES_MAX).then_some(Task::ExpireEvents),
         ];
         tasks.into_iter().flatten()
@@ -118,9 +121,11 @@ impl Retention {
         due.filter(|(at, _)| surplus || at.after(self.jobs_age_max) < now).map(|(_, array)| array)
     }
 
-    /// Requests to forget, oldest first.
-    pub(super) fn requests(&self, meta: &MetaRecord, history: &dyn History, now: Millis, max: usize) -> Vec<RequestId> {
+    /// Requests to forget, oldest first. They fill whole commands, unless they are all that is due.
+    pub(super) fn requests(&self, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<RequestId> {
         let mut surplus = self.surplus(meta).requests;
+        let counted = usize::try_from(surplus.min(SURPLUS_REQUESTS_MAX)).expect("a small bound");
+        let max = (counted / EXPIRED_RECORDS_MAX + 1) * EXPIRED_RECORDS_MAX;
         let mut requests = Vec::new();
         for (key, _) in history.oldest(Table::Requests, max) {
             let Some(request) = tables::request_of(&key) else { break };
@@ -180,6 +185,20 @@ struct Surplus {
     job_bytes: Bytes,
     requests: u64,
     event_bytes: Bytes,
+}
+
+/// Whether these commands remove all that is due of their kind, so that retention can pause.
+///
+/// A busy cluster always has a few more requests and events to remove. Without a pause, each commit would be followed by a
+/// view of the tables, and the leader could never collect its changes.
+pub(super) const fn catches_up(commands: &[Command]) -> bool {
+    match commands.last() {
+        None => true,
+        Some(Command::ExpireRequests { requests }) => requests.len() < EXPIRED_RECORDS_MAX,
+        Some(Command::ExpireEvents { pages }) => pages.len() < EXPIRED_RECORDS_MAX,
+        // An array, or a job with steps, may need further commands. The remaining kinds are rare.
+        Some(_) => false,
+    }
 }
 
 /// Deliveries to webhooks to forget, oldest first (R32).

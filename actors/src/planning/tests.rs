@@ -2,6 +2,7 @@
 
 mod borrowed;
 mod definitions;
+mod pauses;
 mod rates;
 mod years;
 
@@ -23,7 +24,7 @@ use quorla_ledger::{
 
 use super::{
     Planner, Proposal, Task, Ticket,
-    retention::{Retention, SURPLUS_BYTES_MAX, SURPLUS_RECORDS_MAX},
+    retention::{Retention, SURPLUS_BYTES_MAX, SURPLUS_JOBS_MAX, SURPLUS_REQUESTS_MAX},
 };
 
 /// A ledger with its tables and a clock.
@@ -261,6 +262,7 @@ fn expiries_of_jobs_go_in_several_commands_and_keep_nothing_else_waiting() {
     assert_eq!((jobs.len(), tasks(&others)), (3, vec![Task::ExpireEvents]));
     world.carry_out(others);
     world.submit(9_999_999, None);
+    world.now = world.now.after(super::RETENTION_PAUSE);
     assert_eq!(tasks(&world.retain()), [Task::ExpireEvents], "the jobs are still on their way");
     let replies = world.carry_out(jobs);
     assert!(replies.iter().all(|reply| matches!(reply, Reply::Expired { .. })), "{replies:?}");
@@ -272,7 +274,7 @@ fn a_pause_of_retention_ends_when_many_jobs_are_beyond_the_limit() {
     let mut world = World::new(Retention { jobs_max: 1, ..Retention::default() });
     world.register();
     assert!(world.retain().is_empty());
-    for surplus in 0..=SURPLUS_RECORDS_MAX {
+    for surplus in 0..=SURPLUS_JOBS_MAX {
         assert!(!world.planner.retention_is_due(world.now), "before a surplus of {surplus}");
         let job = world.submit(u128::from(surplus) + 1, None);
         world.end(job);
@@ -295,7 +297,7 @@ fn each_surplus_concerns_only_the_task_that_removes_it() {
         let beyond = |max: Bytes| Bytes(max.0 + SURPLUS_BYTES_MAX.0 - below_threshold);
         check(MetaRecord { ended_bytes: beyond(retention.jobs_bytes_max), ..empty.clone() }, Task::ExpireJobs);
         check(MetaRecord { event_bytes: beyond(retention.events_bytes_max), ..empty.clone() }, Task::ExpireEvents);
-        let requests = DEDUP_RECORDS_MAX + SURPLUS_RECORDS_MAX - below_threshold;
+        let requests = DEDUP_RECORDS_MAX + SURPLUS_REQUESTS_MAX - below_threshold;
         check(MetaRecord { requests, ..empty.clone() }, Task::ExpireRequests);
     }
 }

@@ -1,0 +1,62 @@
+//! Retention of requests and events pauses once it has caught up, and only then.
+
+use quorla_ledger::{
+    Command,
+    limits::{DEDUP_RECORDS_MAX, EXPIRED_RECORDS_MAX},
+    record::MetaRecord,
+    units::Bytes,
+};
+
+use super::{Planner, Retention, Task, World, tasks};
+
+const FULL: usize = EXPIRED_RECORDS_MAX;
+
+fn with_submits(retention: Retention, submits: usize) -> World {
+    let mut world = World::new(retention);
+    (1..=submits).for_each(|number| _ = world.submit(number as u128, None));
+    world
+}
+
+#[test]
+fn requests_are_removed_in_bounded_rounds_with_a_pause_after_the_last() {
+    let world = with_submits(Retention::default(), 6 * FULL);
+    for (surplus, expected, pauses) in
+        [(5, vec![5], true), (4 * FULL + 10, vec![FULL, FULL, FULL, FULL, 10], true), (6 * FULL, vec![FULL; 5], false)]
+    {
+        let meta = MetaRecord { requests: DEDUP_RECORDS_MAX + surplus as u64, ..world.ledger.meta().clone() };
+        let mut planner = Planner::new(Retention::default(), Default::default());
+        let proposals = planner.retain(&meta, &world.tables, world.now);
+        let sizes = proposals.iter().map(|proposal| match &proposal.command {
+            Command::ExpireRequests { requests } => requests.len(),
+            other => panic!("{other:?}"),
+        });
+        assert_eq!(sizes.collect::<Vec<_>>(), expected);
+        // The ledger still has the surplus, because the commands are not applied yet.
+        planner.end_retention_pauses(&meta);
+        proposals.iter().for_each(|proposal| planner.settled(&proposal.ticket, None));
+        assert_eq!(planner.retention_is_due(world.now), !pauses, "surplus {surplus}");
+    }
+}
+
+#[test]
+fn a_round_that_was_lost_is_repeated_at_once_if_the_surplus_is_large() {
+    let mut world = with_submits(Retention::default(), 4 * FULL + 1);
+    let meta = MetaRecord { requests: DEDUP_RECORDS_MAX + 4 * FULL as u64 + 1, ..world.ledger.meta().clone() };
+    let proposals = world.planner.retain(&meta, &world.tables, world.now);
+    proposals.iter().for_each(|proposal| world.planner.settled(&proposal.ticket, None));
+    world.planner.end_retention_pauses(&meta);
+    assert_eq!(world.planner.retain(&meta, &world.tables, world.now), proposals);
+}
+
+#[test]
+fn events_are_removed_without_a_pause_until_a_command_is_not_full() {
+    let mut world = with_submits(Retention { events_bytes_max: Bytes(0), ..Retention::default() }, FULL + 1);
+    for _ in 0..2 {
+        let expiry = world.retain();
+        assert_eq!(tasks(&expiry), [Task::ExpireEvents]);
+        world.carry_out(expiry);
+    }
+    world.submit(9_999_999, None);
+    world.plan();
+    assert!(!world.planner.retention_is_due(world.now));
+}

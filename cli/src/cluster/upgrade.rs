@@ -4,8 +4,9 @@ mod ends;
 mod plan;
 
 use clap::Subcommand;
+use quorla_client::{Client, MemberView, NodeState, NodeView};
 
-use super::known;
+use super::{known, votes};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, json};
@@ -29,9 +30,10 @@ pub(crate) enum UpgradeCommand {
 pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let UpgradeCommand::Check = command;
     let client = session.connect().await?.client;
-    let status = client.status().await?;
+    let mut status = client.status().await?;
     // Only a leader knows which nodes vote and how far they lag behind.
     let members = if status.leader.is_some() { client.members().await?.members } else { Vec::new() };
+    mark_stopping_voters(&client, &members, &mut status.nodes).await;
     let mut plan = Plan::of(&status, &members, &Build::own());
     if let Some(next) = &plan.next {
         plan.ends = ends::on_node(&client, next, &status).await?;
@@ -42,6 +44,16 @@ pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Ou
     }
     let fault = Fault::new(Exit::OTHER, "restart_is_not_safe", format!("restart a node: {}", plan.against.join("; ")));
     Err(fault.hint("Wait, or look for the cause: quorla doctor"))
+}
+
+/// Version 0.1.0 reports a shutdown only in the details of a node, not in lists.
+async fn mark_stopping_voters(client: &Client, members: &[MemberView], nodes: &mut [NodeView]) {
+    let is_voter = |node: &&mut NodeView| members.iter().any(|member| member.node == node.name && votes(member));
+    let marks = nodes.iter_mut().filter(is_voter).map(|node| async move {
+        let is_stopping = client.node(&node.name).await.is_ok_and(|detail| detail.state == NodeState::Stopping);
+        node.stopping |= is_stopping;
+    });
+    futures::future::join_all(marks).await;
 }
 
 /// Prints one JSON document, or a table of the nodes and then the result.

@@ -66,8 +66,11 @@ fn majority(status: &ClusterStatus, members: Option<&MembersView>) -> Finding {
     if members.is_some() || names.is_empty() {
         return voters(&voting(status, members));
     }
-    let found = format!("their number is unknown, because it may include {names}");
-    Finding::warning("voters", found, format!("start {names} again"))
+    let remedy = match status.leader {
+        Some(_) => "run doctor as an administrator, who can see the list of voters".to_owned(),
+        None => format!("start {names} again"),
+    };
+    Finding::warning("voters", format!("number unknown: it may include {names}, now gone"), remedy)
 }
 
 /// The nodes that vote. For a node that is gone, only the list of members says whether it votes.
@@ -307,7 +310,7 @@ mod tests {
         let mut nodes = well();
         nodes[2] = NodeView { raft_id: Some(3), ..node("n3", NodeRole::Gone) };
         let finding = majority(&status(nodes, None), None);
-        assert_eq!(finding.found, "their number is unknown, because it may include n3");
+        assert_eq!(finding.found, "number unknown: it may include n3, now gone");
     }
 
     #[test]

@@ -31,7 +31,7 @@ mod schedules;
 const ASSIGNMENTS_MAX: usize = 256;
 /// After a plan that found nothing, before the next one: planning looks at every node for each demand.
 const FRUITLESS_PAUSE: Millis = Millis(50);
-/// Between two looks at the oldest history, when the last one has caught up. A large surplus ends it early.
+/// How long retention waits after it has removed everything that was due. A large surplus ends the pause early.
 const RETENTION_PAUSE: Millis = Millis(5_000);
 
 /// Expiries of jobs that are on their way together: one at a time would be slower than jobs can end.
@@ -300,7 +300,7 @@ impl Planner {
     }
 
     /// The commands that remove what is oldest of one kind. For jobs and requests, several go at once; each has its own
-    /// records, so their order does not matter.
+    /// records, and the horizon of requests only moves forward, so their order does not matter.
     fn expiries(&self, task: Task, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<Command> {
         let Self { retention, .. } = self;
         match task {
@@ -340,7 +340,7 @@ impl Planner {
 
     /// Lets tasks with a large surplus go on. [`Self::retention_is_due`] can't see that itself, because it has no ledger.
     fn end_retention_pauses(&mut self, meta: &MetaRecord) {
-        // While commands are on their way, the ledger still counts what they remove.
+        // The surplus still includes the records that commands in flight will remove.
         let idle = self.retention.far_behind(meta).filter(|task| !self.outstanding.contains_key(task));
         idle.for_each(|task| _ = self.retain_again_at.remove(&task));
     }

@@ -27,7 +27,7 @@ use super::Task;
 /// This many jobs beyond the limit end a pause of retention. Otherwise a busy cluster builds up a backlog whose removal slows
 /// down other requests.
 pub(super) const SURPLUS_JOBS_MAX: u64 = 10 * EXPIRED_JOBS_MAX as u64;
-/// The same for requests: four full commands. Twice as many gain nothing, and make the bursts longer.
+/// The same for requests: four full commands. Eight commands were no faster in benchmarks.
 pub(super) const SURPLUS_REQUESTS_MAX: u64 = 4 * EXPIRED_RECORDS_MAX as u64;
 /// The same for limits in bytes: several hundred small jobs.
 pub(super) const SURPLUS_BYTES_MAX: Bytes = Bytes(256 << 10);
@@ -121,7 +121,8 @@ impl Retention {
         due.filter(|(at, _)| surplus || at.after(self.jobs_age_max) < now).map(|(_, array)| array)
     }
 
-    /// Requests to forget, oldest first. They fill whole commands, unless they are all that is due.
+    /// Requests to forget, oldest first. Their number is a multiple of [`EXPIRED_RECORDS_MAX`], unless no more are due;
+    /// [`catches_up`] relies on this.
     pub(super) fn requests(&self, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<RequestId> {
         let mut surplus = self.surplus(meta).requests;
         let counted = usize::try_from(surplus.min(SURPLUS_REQUESTS_MAX)).expect("a small bound");
@@ -189,14 +190,14 @@ struct Surplus {
 
 /// Whether these commands remove all that is due of their kind, so that retention can pause.
 ///
-/// A busy cluster always has a few more requests and events to remove. Without a pause, each commit would be followed by a
-/// view of the tables, and the leader could never collect its changes.
+/// A busy cluster always has a few more requests and events to remove. Without a pause, retention would read the tables
+/// after every commit. Each read makes the leader write its collected changes, so it could never write them in large batches.
 pub(super) const fn catches_up(commands: &[Command]) -> bool {
     match commands.last() {
         None => true,
         Some(Command::ExpireRequests { requests }) => requests.len() < EXPIRED_RECORDS_MAX,
         Some(Command::ExpireEvents { pages }) => pages.len() < EXPIRED_RECORDS_MAX,
-        // An array, or a job with steps, may need further commands. The remaining kinds are rare.
+        // Other kinds pause only after a scan finds nothing: an array, or a job with steps, may need several commands.
         Some(_) => false,
     }
 }

@@ -121,6 +121,18 @@ fn requests_expire_in_order_when_they_are_old() {
 }
 
 #[test]
+fn expiries_of_requests_may_be_applied_in_any_order() {
+    let mut world = World::new();
+    let jobs: Vec<JobId> = (0..4).map(|_| world.submit(plain())).collect();
+    world.pass(DEDUP_WINDOW.0 + 1);
+    for requests in [&jobs[2..], &jobs[..2]] {
+        assert_eq!(world.run(Command::ExpireRequests { requests: requests.to_vec() }), Reply::Expired { records: 2 });
+        assert_eq!(world.ledger.meta().request_horizon, Some(jobs[3]), "R10: the horizon never goes back");
+    }
+    assert_eq!(world.count(Table::Requests), 0);
+}
+
+#[test]
 fn the_horizon_moves_only_to_what_was_remembered() {
     let mut world = World::new();
     let job = world.submit(plain());

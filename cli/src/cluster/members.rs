@@ -67,6 +67,11 @@ fn wish(member: &MemberView, view: &MembersView) -> &'static str {
     }
 }
 
+/// Whether the node with this name has a storage that votes.
+pub(crate) fn node_votes(members: &[MemberView], node: &str) -> bool {
+    members.iter().any(|member| member.node == node && votes(member))
+}
+
 pub(crate) const fn votes(member: &MemberView) -> bool {
     matches!(member.role, MemberRole::Leader | MemberRole::Voter)
 }

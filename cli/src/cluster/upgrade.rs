@@ -6,7 +6,7 @@ mod plan;
 use clap::Subcommand;
 use quorla_client::{Client, MemberView, NodeState, NodeView};
 
-use super::{known, votes};
+use super::{known, node_votes};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, json};
@@ -48,8 +48,7 @@ pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Ou
 
 /// Version 0.1.0 reports a shutdown only in the details of a node, not in lists.
 async fn mark_stopping_voters(client: &Client, members: &[MemberView], nodes: &mut [NodeView]) {
-    let is_voter = |node: &&mut NodeView| members.iter().any(|member| member.node == node.name && votes(member));
-    let marks = nodes.iter_mut().filter(is_voter).map(|node| async move {
+    let marks = nodes.iter_mut().filter(|node| node_votes(members, &node.name)).map(|node| async move {
         let is_stopping = client.node(&node.name).await.is_ok_and(|detail| detail.state == NodeState::Stopping);
         node.stopping |= is_stopping;
     });

@@ -6,7 +6,7 @@ use quorla_client::clock::wall_ms;
 use quorla_client::{Client, ClusterStatus, MembersView, NodeDisk, NodeRole, NodeView};
 
 use super::finding::Finding;
-use crate::cluster::{unreachable, votes};
+use crate::cluster::{node_votes, unreachable};
 use crate::fault::Fault;
 
 /// Lag from which on a voter is reported: it then needs a snapshot to catch up.
@@ -76,7 +76,7 @@ fn majority(status: &ClusterStatus, members: Option<&MembersView>) -> Finding {
 /// The nodes that vote. For a node that is gone, only the list of members says whether it votes.
 fn voting<'s>(status: &'s ClusterStatus, members: Option<&MembersView>) -> Vec<&'s NodeView> {
     let is_voter = |node: &&NodeView| match members {
-        Some(view) => view.members.iter().any(|member| member.node == node.name && votes(member)),
+        Some(view) => node_votes(&view.members, &node.name),
         None => matches!(node.role, NodeRole::Leader | NodeRole::Follower | NodeRole::Candidate),
     };
     status.nodes.iter().filter(is_voter).collect()

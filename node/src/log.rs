@@ -194,6 +194,7 @@ mod tests {
             ("info,openraft::core=warn", false, true),
         ] {
             let filter = without_noise(filter.parse().unwrap());
+            assert_eq!(filter.would_enable("ractor_cluster::node", &Level::INFO), links, "{filter}");
             assert_eq!(filter.would_enable("ractor_cluster::node", &Level::WARN), links, "{filter}");
             assert_eq!(filter.would_enable("openraft::core", &Level::WARN), heartbeats, "{filter}");
             assert!(filter.would_enable("openraft::core", &Level::ERROR), "{filter}");

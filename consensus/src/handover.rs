@@ -8,12 +8,15 @@
 
 use std::time::Duration;
 
+use futures::StreamExt as _;
+use futures::stream::FuturesOrdered;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
 use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Consensus;
 use crate::error::HandOverError;
+use crate::probe::ANSWERED_MAX;
 use crate::status::Status;
 use crate::transport::Peer;
 use crate::types::{LeaderId, LogId, Vote};
@@ -22,8 +25,6 @@ use crate::types::{LeaderId, LogId, Vote};
 const NOBODY: u64 = 0;
 /// A successor that is further behind would keep everybody waiting.
 const LAG_MAX: u64 = 1_024;
-/// By then whoever is alive has answered a new leader, and its status shows that.
-const ANSWERED_MAX: Duration = Duration::from_secs(1);
 /// After this time at most, the next voter is asked.
 const TAKEN_OVER_MAX: Duration = Duration::from_millis(500);
 /// By then an election has ended.
@@ -43,6 +44,7 @@ impl Consensus {
         // A change that can't be committed must not keep a node from stopping.
         let turn = tokio::time::timeout(ELECTED_MAX, self.membership_turn().acquire()).await;
         let _turn = turn.map_err(|_| HandOverError::NotTaken)?.map_err(|_| HandOverError::NotLeader)?;
+        let successors = self.skip_unresponsive(successors).await?;
         // The next voter must be asked before this node starts an election.
         let patience = TAKEN_OVER_MAX.min(Duration::from_millis(self.raft().config().election_timeout_min * 9 / 10));
         for successor in &successors {
@@ -96,6 +98,19 @@ impl Consensus {
         let voters: Vec<u64> = metrics.membership_config.membership().voter_ids().collect();
         let others = others.filter(|(raft_id, _)| voters.contains(raft_id));
         others.max_by_key(|(_, matched)| matched.as_ref().map(|matched| matched.index)).map(|(raft_id, _)| *raft_id)
+    }
+
+    /// Drops successors from the front until one answers a probe. It does not wait for the answers of later ones, which are
+    /// rarely needed.
+    async fn skip_unresponsive(&self, mut successors: Vec<Peer>) -> Result<Vec<Peer>, HandOverError> {
+        let mut probes: FuturesOrdered<_> = successors.iter().map(|voter| self.probe(voter.raft_id)).collect();
+        while let Some(Err(_)) = probes.next().await {
+            successors.remove(0);
+        }
+        if !self.raft().metrics().borrow_watched().state.is_leader() {
+            return Err(HandOverError::NotLeader);
+        }
+        if successors.is_empty() { Err(HandOverError::NobodyFits) } else { Ok(successors) }
     }
 
     /// Who may take over. A leader that was elected just now has heard of nobody yet, and waits for that.

@@ -24,6 +24,7 @@ mod membership;
 pub mod metrics;
 mod network;
 pub mod owner;
+mod probe;
 mod proposer;
 mod rounds;
 mod route;

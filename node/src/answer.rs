@@ -357,7 +357,7 @@ impl Dispatch {
             Request::Tokens => self.tokens().boxed(),
             Request::RevokeToken(asked) => self.revoke_token(principal, asked).boxed(),
             Request::Join(asked) => self.join(principal, asked).boxed(),
-            Request::Members => ready(self.members_seen()).boxed(),
+            Request::Members => self.members_seen().boxed(),
             Request::SetVoters(asked) => self.set_voters(principal, asked).boxed(),
             Request::TransferLeader(to) => self.transfer_leader(to).boxed(),
             Request::RemoveNode(asked) => self.remove_node(principal, asked).boxed(),

@@ -237,6 +237,30 @@ async fn the_lag_of_a_voter_that_never_answered_the_leader_is_unknown() {
     trial.stop().await;
 }
 
+#[tokio::test]
+async fn no_command_relies_on_a_voter_that_has_just_died() {
+    let mut trial = Trial::start(settings(3)).await;
+    let shell = Shell::of(&trial);
+    let [dead, alive] = followers_in_order(&trial).await;
+    all_followers_caught_up(&trial).await;
+    let dead_position = trial.position(&dead);
+    trial.node(dead_position).kill().await.unwrap();
+    let check = async |words: &[&str], code, expected: &str| {
+        let output = told(&shell, words, code).await;
+        assert!(output.contains(expected), "{words:?}: {output}");
+    };
+    let remove = ["node", "remove", &alive, "--force"];
+    let transfer = ["cluster", "transfer-leader", &dead];
+    // All at once: after a few seconds, the leader knows without a probe that the voter has stalled.
+    tokio::join!(
+        check(&["cluster", "upgrade", "check"], 1, "there would be no majority"),
+        check(&remove, 5, "too few of the other voters"),
+        check(&transfer, 2, "can't lead now"),
+    );
+    trial.cluster.restart(dead_position).await.unwrap();
+    trial.stop().await;
+}
+
 /// The two followers, in the order in which a leader asks them to take over if nothing else distinguishes them.
 async fn followers_in_order(trial: &Trial) -> [String; 2] {
     let mut members = trial.client.members().await.unwrap().members;

@@ -40,7 +40,7 @@ pub struct MemberView {
     pub storage: Option<u64>,
     /// Log entries that it is behind the leader. Unknown until it has answered the current leader.
     pub lag: Option<u64>,
-    /// For how long it has made no progress in the log, in milliseconds, where that is long.
+    /// Milliseconds without progress in the log. Set after about 5 seconds, or when a voter does not answer within a second.
     pub stalled_ms: Option<u64>,
     /// Whether gossip shows the node as live to the leader. A hint, and decides nothing.
     pub reachable: bool,

@@ -81,7 +81,7 @@ async fn is_forgotten(client: &Client, node: &str) -> Result<bool, Fault> {
 fn survives_a_failure(members: &[MemberView], removed: &str) -> bool {
     let voters = members.iter().filter(|member| votes(member) && member.node != removed);
     let majority = voters.clone().count() / 2 + 1;
-    // A dead node counts as stalled after about 5 seconds, but as up until its lease expires after 10.
+    // A dead node counts as up until its lease expires. It counts as stalled sooner.
     voters.filter(|voter| voter.up && voter.stalled_ms.is_none()).count() > majority
 }
 

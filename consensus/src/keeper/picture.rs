@@ -4,6 +4,7 @@ use openraft::{Instant as _, ServerState};
 
 use super::strides::Sight;
 use crate::consensus::Consensus;
+use crate::probe;
 use crate::route::Route;
 use crate::status::{MemberProgress, Role, Status};
 use crate::types::RaftMetrics;
@@ -59,7 +60,7 @@ pub(super) fn sights(metrics: &RaftMetrics, now_ms: u64) -> Vec<Sight> {
     let last_index = metrics.last_log_index.unwrap_or(0);
     let others = metrics.replication.iter().flatten().filter(|(raft_id, _)| **raft_id != metrics.id);
     let answered_ms = |raft_id: &u64| {
-        let answered = (*metrics.heartbeat.as_ref()?.get(raft_id)?)?;
+        let answered = probe::answered(metrics, *raft_id)?;
         Some(now_ms.saturating_sub(u64::try_from(answered.elapsed().as_millis()).ok()?))
     };
     let sights = others.map(|(raft_id, matched)| {

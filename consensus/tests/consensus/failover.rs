@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use quorla_consensus::{Lane, ProposeError, ReadError, ReadLevel, Tuning};
+use quorla_consensus::failpoints::{self, Action};
+use quorla_consensus::{HandOverError, Lane, ProposeError, ReadError, ReadLevel, Tuning};
 use quorla_ledger::reply::Reply;
 
 use crate::cluster::{Cluster, Node, PATIENCE, fast, key};
@@ -119,17 +120,49 @@ async fn leadership_is_handed_over_when_asked() {
     cluster.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_next_voter_is_asked_if_the_first_does_not_take_over() {
-    let cluster = Cluster::of(3, fast()).await;
+/// The leader and its two followers, once both have answered it.
+async fn leader_and_followers(cluster: &Cluster) -> [&Node; 3] {
     let leader = cluster.leader().await;
-    let others: Vec<_> = cluster.all().filter(|node| node.key != leader.key).collect();
     let mut status = leader.consensus.status();
     let all_answer = status.wait_for(|status| status.progress.iter().all(|member| member.stalled_since_ms.is_none()));
     tokio::time::timeout(PATIENCE, all_answer).await.unwrap().unwrap();
-    cluster.network.partition(&[others[0].key], &[leader.key, others[1].key]);
-    let successor = leader.consensus.hand_over(|peer| Some(peer.node_key != others[0].key)).await.unwrap();
-    assert_eq!(successor.raft_id, others[1].raft_id());
+    [0, 1, 2].map(|offset| cluster.node((cluster.position_of(leader) + offset) % 3))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_next_voter_is_asked_if_the_first_does_not_take_over() {
+    let cluster = Cluster::of(3, fast()).await;
+    let [leader, first, next] = leader_and_followers(&cluster).await;
+    // The first voter answers heartbeats, but its disk hangs when it votes for itself.
+    let path = cluster.path(cluster.position_of(first));
+    failpoints::arm("log.vote", &path, Action::Hang, 1);
+    let successor = leader.consensus.hand_over(|peer| Some(peer.node_key != first.key)).await;
+    let was_asked = failpoints::fired("log.vote", &path);
+    failpoints::disarm("log.vote", &path);
+    assert!(was_asked);
+    assert_eq!(successor.unwrap().raft_id, next.raft_id());
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_voter_that_has_just_failed_is_not_asked_to_take_over() {
+    let cluster = Cluster::of(3, fast()).await;
+    let [leader, failed, other] = leader_and_followers(&cluster).await;
+    cluster.network.partition(&[failed.key], &[leader.key, other.key]);
+    let refused = leader.consensus.hand_over(|peer| (peer.node_key == failed.key).then_some(())).await;
+    assert_eq!(refused, Err(HandOverError::NobodyFits));
+    let successor = leader.consensus.hand_over(|peer| Some(peer.node_key != failed.key)).await.unwrap();
+    assert_eq!(successor.raft_id, other.raft_id());
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_probe_finds_only_the_voter_that_has_just_failed() {
+    let cluster = Cluster::of(3, fast()).await;
+    let [leader, failed, other] = leader_and_followers(&cluster).await;
+    cluster.network.partition(&[failed.key], &[leader.key, other.key]);
+    assert_eq!(Vec::from_iter(leader.consensus.unresponsive_voters().await.into_keys()), [failed.raft_id()]);
+    assert!(other.consensus.unresponsive_voters().await.is_empty());
     cluster.stop_all().await;
 }
 

@@ -8,7 +8,7 @@ use quorla_ledger::{disk::DiskLevel, ids::NodeKey};
 
 /// Between two looks: by then a follower that was behind may be no more.
 const PAUSE: Duration = Duration::from_secs(1);
-/// After a try: a successor that has died since it was last heard of costs an election, and must not cost one after another.
+/// The pause after a try. A successor that fails to take over causes an election, which must not happen again and again.
 const BACKOFF: Duration = Duration::from_secs(30);
 
 /// Looks whether this node leads without room, until it is dropped.

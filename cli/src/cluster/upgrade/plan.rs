@@ -127,7 +127,7 @@ fn against(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Vec
     against
 }
 
-/// After a clean stop, `up` is false at once; gossip and the leader notice it only seconds later.
+/// A clean stop shows first in `up`, and a crash in `stalled_ms`.
 fn keeps_up(member: &MemberView) -> bool {
     member.up && member.reachable && member.stalled_ms.is_none() && member.lag.unwrap_or(0) <= LAG_MAX
 }

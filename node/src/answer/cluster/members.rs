@@ -24,9 +24,16 @@ use crate::{
 };
 
 impl Dispatch {
-    pub(crate) fn members_seen(&self) -> Result<(u64, Reply), ErrorBody> {
-        let members = self.leading("look at the members")?;
-        Ok((self.applied_index(), Reply::Members(self.show_members(&members))))
+    pub(crate) async fn members_seen(&self) -> Result<(u64, Reply), ErrorBody> {
+        // Operators decide from this reply whether a voter may be stopped, so it must show one that has just died.
+        let unresponsive = self.consensus.unresponsive_voters().await;
+        let mut shown = self.show_members(&self.leading("look at the members")?);
+        for member in &mut shown.members {
+            let silence = member.storage.and_then(|raft_id| unresponsive.get(&raft_id));
+            let silence_ms = silence.map(|silence| u64::try_from(silence.as_millis()).unwrap_or(u64::MAX));
+            member.stalled_ms = member.stalled_ms.or(silence_ms);
+        }
+        Ok((self.applied_index(), Reply::Members(shown)))
     }
 
     pub(crate) async fn set_voters(&self, principal: Principal, asked: SetVoters) -> Result<(u64, Reply), ErrorBody> {

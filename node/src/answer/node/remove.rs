@@ -6,7 +6,7 @@ use quorla_actors::membership::Members;
 use quorla_client::{ErrorBody, ErrorCode, ReadLevel, Removal, RemoveNode, Reply, limits::REASON_BYTES_MAX};
 use quorla_ledger::{
     Command, Ledger, command,
-    ids::{KeyId as LedgerKey, Principal},
+    ids::{KeyId as LedgerKey, Principal, RaftId},
     record::NodeRecord,
     reply,
 };
@@ -75,8 +75,10 @@ impl Dispatch {
     /// The members, once the others can go on without this node.
     async fn able_without(&self, attempt: &str, record: &NodeRecord) -> Result<Members, ErrorBody> {
         let (mut status, heard_by) = (self.consensus.status(), Instant::now() + HEARD_MAX);
+        let unresponsive = self.consensus.unresponsive_voters().await;
         loop {
-            let members = self.leading(attempt)?;
+            let mut members = self.leading(attempt)?;
+            members.silent.extend(unresponsive.keys().copied().map(RaftId));
             if members.carry_without(&record.key) {
                 return Ok(members);
             }

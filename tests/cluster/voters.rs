@@ -249,11 +249,12 @@ async fn no_command_relies_on_a_voter_that_has_just_died() {
         let output = told(&shell, words, code).await;
         assert!(output.contains(expected), "{words:?}: {output}");
     };
+    let no_majority = format!("no majority (not answering or lagging: {dead})");
     let remove = ["node", "remove", &alive, "--force"];
     let transfer = ["cluster", "transfer-leader", &dead];
     // All at once: after a few seconds, the leader knows without a probe that the voter has stalled.
     tokio::join!(
-        check(&["cluster", "upgrade", "check"], 1, "there would be no majority"),
+        check(&["cluster", "upgrade", "check"], 1, &no_majority),
         check(&remove, 5, "too few of the other voters"),
         check(&transfer, 2, "can't lead now"),
     );

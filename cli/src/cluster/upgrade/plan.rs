@@ -108,10 +108,16 @@ fn against(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Vec
         against.push("no leader is known".to_owned());
     }
     let voters = members.iter().filter(|member| votes(member)).count();
-    let ready = members.iter().filter(|member| votes(member) && keeps_up(member)).count();
+    let unready = members.iter().filter(|member| votes(member) && !keeps_up(member));
+    let unready: Vec<&str> = unready.map(|member| member.node.as_str()).collect();
+    let ready = voters - unready.len();
     // With a single voter, every restart interrupts the cluster.
     if voters > 1 && ready.saturating_sub(1) <= voters / 2 {
-        against.push(format!("only {ready} voters are up to date: while one restarts there would be no majority"));
+        let cause = match unready.is_empty() {
+            true => format!("the cluster has only {voters} voters"),
+            false => format!("not answering or lagging: {}", unready.join(", ")),
+        };
+        against.push(format!("while a voter restarts there would be no majority ({cause})"));
     }
     for node in &status.nodes {
         if node.stopping {

@@ -75,8 +75,9 @@ impl Dispatch {
             HandOverError::NotLeader => self.not_leading(attempt),
             HandOverError::NobodyFits => {
                 let who = to.map_or_else(|| "no other node can".to_owned(), |(name, _)| format!("{name} can't"));
-                ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {who} lead now"))
-                    .hint("Choose a voter that answers and is up to date: quorla cluster members")
+                ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {who} lead now")).hint(
+                    "Only a voter that answers within a second and is up to date can take over: quorla cluster members",
+                )
             }
             HandOverError::NotTaken => ErrorBody::new(ErrorCode::OutcomeUnknown, format!("{attempt}: {error}"))
                 .hint("See who leads: quorla cluster status"),

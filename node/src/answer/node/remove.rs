@@ -84,8 +84,10 @@ impl Dispatch {
             }
             if !matches!(timeout_at(heard_by, status.changed()).await, Ok(Ok(()))) {
                 let name = &record.name;
-                let message = format!("{attempt}: too few of the other voters keep up to go on without {name}");
-                return Err(ErrorBody::new(ErrorCode::NodeVotes, message).hint("See who does: quorla cluster members"));
+                let message =
+                    format!("{attempt}: without {name}, too few of the other voters answer to form a majority");
+                return Err(ErrorBody::new(ErrorCode::NodeVotes, message)
+                    .hint("See which make no progress: quorla cluster members"));
             }
         }
     }

@@ -242,7 +242,10 @@ async fn no_command_relies_on_a_voter_that_has_just_died() {
     let mut trial = Trial::start(settings(3)).await;
     let shell = Shell::of(&trial);
     let [dead, alive] = followers_in_order(&trial).await;
-    all_followers_caught_up(&trial).await;
+    eventually_holds("a restart is safe", async || {
+        shell.run(&["cluster", "upgrade", "check"]).output().await.unwrap().status.success()
+    })
+    .await;
     let dead_position = trial.position(&dead);
     trial.node(dead_position).kill().await.unwrap();
     let check = async |words: &[&str], code, expected: &str| {

@@ -42,7 +42,11 @@ pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Ou
     if plan.against.is_empty() {
         return Ok(Exit::OK);
     }
-    let fault = Fault::new(Exit::OTHER, "restart_is_not_safe", format!("restart a node: {}", plan.against.join("; ")));
+    let fault = Fault::new(
+        Exit::OTHER,
+        "restart_is_not_safe",
+        format!("a restart is not safe now: {}", plan.against.join("; ")),
+    );
     Err(fault.hint("Wait, or look for the cause: quorla doctor"))
 }
 

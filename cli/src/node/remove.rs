@@ -22,6 +22,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla node remove n3 --reason '
     expired.";
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
+/// After this time, the command says what it waits for.
+const SILENT_MAX: Duration = Duration::from_secs(2);
 /// How long to wait. A lease ends within this time; the rest of the removal continues in the background.
 const DONE_MAX: Duration = Duration::from_secs(15);
 
@@ -48,10 +50,8 @@ pub(super) async fn run(remove: Remove, session: &Session, output: &Output) -> R
     let client = session.connect().await?.client;
     let terms = RemovalTerms { reason: remove.reason, force: remove.force, dry_run: remove.dry_run };
     let removal = client.remove_node(&remove.node, terms, remove.idempotency_key).await?;
-    if !remove.dry_run && !is_forgotten(&client, &remove.node).await? {
-        output.say(
-            "quorla: its key is refused; the rest of the removal continues by itself, see `quorla cluster members`",
-        );
+    if !remove.dry_run && !is_forgotten(&client, &remove.node, output).await? {
+        output.say("quorla: the rest of the removal continues by itself, see `quorla cluster members`");
     }
     if removal.votes
         && !removal.replaced
@@ -66,11 +66,16 @@ pub(super) async fn run(remove: Remove, session: &Session, output: &Output) -> R
     printed(output, &document(&removal), Exit::OK)
 }
 
-async fn is_forgotten(client: &Client, node: &str) -> Result<bool, Fault> {
+async fn is_forgotten(client: &Client, node: &str, output: &Output) -> Result<bool, Fault> {
     let since = Stopwatch::start();
+    let mut is_told = false;
     while since.elapsed() < DONE_MAX {
         if client.members().await?.members.iter().all(|member| member.node != node) {
             return Ok(true);
+        }
+        if !is_told && since.elapsed() >= SILENT_MAX {
+            output.say(format!("quorla: the key of {node} is refused now; waiting until it has no lease and no vote"));
+            is_told = true;
         }
         tokio::time::sleep(LOOK_EVERY).await;
     }

@@ -35,6 +35,9 @@ pub trait Group: Send + Sync + 'static {
     /// The members, on the leader.
     fn members(&self) -> Option<Members>;
 
+    /// The members after a new heartbeat, so that a member that has just died counts as silent.
+    fn probed_members(&self) -> BoxFuture<'_, Option<Members>>;
+
     /// Makes one change; whether it was made shows in the members.
     fn change(&self, change: Change) -> BoxFuture<'_, ()>;
 }
@@ -112,8 +115,12 @@ impl MembershipArguments {
     async fn look(&self, replaced: Option<Instant>) -> Option<Instant> {
         let MembershipSettings { nodes_expected, replace_every } = self.settings;
         let may_replace = replaced.is_none_or(|replaced| replaced.elapsed() >= replace_every);
-        let members = self.group.members()?;
-        let change = next_change(&members, Terms { nodes_expected, may_replace })?;
+        let terms = Terms { nodes_expected, may_replace };
+        let mut change = next_change(&self.group.members()?, terms)?;
+        // R25: if most of the new voters are dead, the change stops all writes and can't be undone.
+        if matches!(change, Change::Promote(_) | Change::Relieve { .. } | Change::Demote(_)) {
+            change = next_change(&self.group.probed_members().await?, terms)?;
+        }
         tracing::info!(%change, "the membership changes");
         let (replaces, hands_over) = (matches!(change, Change::Relieve { .. }), matches!(change, Change::HandOver(_)));
         self.group.change(change).await;

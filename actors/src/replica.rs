@@ -12,7 +12,7 @@ use crate::planning::retention::History;
 
 mod consensus;
 
-pub use consensus::{ConsensusReplica, admit_wanted, drawbacks, members_seen};
+pub use consensus::{ConsensusReplica, admit_wanted, drawbacks, members_in, members_seen};
 
 /// Who leads, as this replica knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -8,15 +8,13 @@
 
 use std::time::Duration;
 
-use futures::StreamExt as _;
-use futures::stream::FuturesOrdered;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
 use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Consensus;
 use crate::error::HandOverError;
-use crate::probe::ANSWERED_MAX;
+use crate::probe::Probe;
 use crate::status::Status;
 use crate::transport::Peer;
 use crate::types::{LeaderId, LogId, Vote};
@@ -103,8 +101,10 @@ impl Consensus {
     /// Drops successors from the front until one answers a probe. It does not wait for the answers of later ones, which are
     /// rarely needed.
     async fn skip_unresponsive(&self, mut successors: Vec<Peer>) -> Result<Vec<Peer>, HandOverError> {
-        let mut probes: FuturesOrdered<_> = successors.iter().map(|voter| self.probe(voter.raft_id)).collect();
-        while let Some(Err(_)) = probes.next().await {
+        let probe = Probe::send(self).await;
+        while let Some(first) = successors.first()
+            && probe.is_missed_by(first.raft_id).await
+        {
             successors.remove(0);
         }
         if !self.raft().metrics().borrow_watched().state.is_leader() {
@@ -115,7 +115,7 @@ impl Consensus {
 
     /// Who may take over. A leader that was elected just now has heard of nobody yet, and waits for that.
     async fn successors<R: Ord>(&self, rank: impl Fn(&Peer) -> Option<R>) -> Result<Vec<Peer>, HandOverError> {
-        let (mut status, answered_by) = (self.status(), Instant::now() + ANSWERED_MAX);
+        let (mut status, answered_by) = (self.status(), Instant::now() + self.answer_timeout());
         loop {
             let found = successors(&status.borrow_and_update(), &rank);
             let may_change = found == Err(HandOverError::NobodyFits) && has_others(&status.borrow(), &rank);

@@ -1,52 +1,83 @@
-//! Checks with a new heartbeat whether other voters answer this leader right now.
+//! Checks with a new heartbeat whether other members answer this leader right now.
 //!
 //! The status calls a member stalled only after seconds of silence, so that a short pause has no consequences. That is too late
-//! for an operation that relies on the member, such as a transfer of leadership. A probe does not change the status.
+//! for an operation that relies on the member, such as a transfer of leadership. A probe does not change the published status.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures::future::join_all;
 use openraft::Instant as _;
 use openraft::alias::InstantOf;
 use openraft::async_runtime::WatchReceiver as _;
+use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Consensus;
+use crate::status::Status;
 use crate::types::{RaftMetrics, TypeConfig};
 
-/// How long a leader waits for a voter's answer.
-pub(crate) const ANSWERED_MAX: Duration = Duration::from_secs(1);
+/// A leader waits at least this long for a member's answer.
+const ANSWER_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+
+/// One heartbeat to all members. The waits for their answers share one deadline.
+pub(crate) struct Probe<'c> {
+    consensus: &'c Consensus,
+    sent: InstantOf<TypeConfig>,
+    deadline: Instant,
+}
 
 impl Consensus {
-    /// Probes the voters that are not known to be stalled, for up to a second. Returns those that did not answer, by Raft id,
-    /// with the time since their last answer. The result is empty if this node does not lead.
-    pub async fn unresponsive_voters(&self) -> BTreeMap<u64, Duration> {
-        let status = self.status().borrow().clone();
-        let not_stalled = status.progress.iter().filter(|member| member.stalled_since_ms.is_none());
-        let votes = |raft_id: &u64| status.voters.iter().any(|voter| voter.raft_id == *raft_id);
-        let probe = |raft_id| async move { Some((raft_id, self.probe(raft_id).await.err()?)) };
-        let probes = join_all(not_stalled.map(|member| member.raft_id).filter(votes).map(probe));
-        probes.await.into_iter().flatten().collect()
+    /// The status, in which members that miss a new heartbeat count as stalled, too. If there is such a member, the call takes a
+    /// second, or two heartbeat intervals if that is longer. It does not wait for members that were stalled before.
+    pub async fn probed_status(&self) -> Status {
+        let before = self.status().borrow().progress.clone();
+        let probe = Probe::send(self).await;
+        let mut silent = Vec::new();
+        for member in before {
+            if member.stalled_since_ms.is_none() && probe.is_missed_by(member.raft_id).await {
+                silent.push(member.raft_id);
+            }
+        }
+        let mut status = self.status().borrow().clone();
+        let now_ms = self.time().boot_ms();
+        for member in status.progress.iter_mut().filter(|member| silent.contains(&member.raft_id)) {
+            let answered_ms = answered_ms(&self.raft().metrics().borrow_watched(), member.raft_id, now_ms);
+            member.stalled_since_ms.get_or_insert(answered_ms.unwrap_or(now_ms));
+        }
+        status
     }
 
-    /// Waits until this member answers a message that is sent after the call, or until this node no longer leads. After
-    /// [`ANSWERED_MAX`], it fails with the time since the member's last answer.
-    pub(crate) async fn probe(&self, raft_id: u64) -> Result<(), Duration> {
-        let asked = InstantOf::<TypeConfig>::now();
-        let mut metrics = self.raft().metrics();
-        let is_awaited = |metrics: &RaftMetrics| metrics.state.is_leader() && answered(metrics, raft_id) < Some(asked);
-        let waiting = async {
-            let mut is_running = self.raft().trigger().heartbeat().await.is_ok();
-            while is_running && is_awaited(&metrics.borrow_watched()) {
-                is_running = metrics.changed().await.is_ok();
-            }
-        };
-        let waited = tokio::time::timeout(ANSWERED_MAX, waiting).await;
-        waited.map_err(|_| answered(&metrics.borrow_watched(), raft_id).unwrap_or(asked).elapsed())
+    /// How long a leader waits for a member's answer. openraft allows one interval for each heartbeat, and sends a new one only
+    /// after the previous one has ended.
+    pub(crate) fn answer_timeout(&self) -> Duration {
+        ANSWER_TIMEOUT_MIN.max(2 * Duration::from_millis(self.raft().config().heartbeat_interval))
     }
 }
 
+impl<'c> Probe<'c> {
+    pub(crate) async fn send(consensus: &'c Consensus) -> Self {
+        let sent = InstantOf::<TypeConfig>::now();
+        let deadline = Instant::now() + consensus.answer_timeout();
+        // If Raft has stopped or hangs, `is_missed_by` notices that, too.
+        let _ = timeout_at(deadline, consensus.raft().trigger().heartbeat()).await;
+        Self { consensus, sent, deadline }
+    }
+
+    /// Waits for this member's answer, and returns whether the deadline came first. `false` if this node does not lead.
+    pub(crate) async fn is_missed_by(&self, raft_id: u64) -> bool {
+        let mut metrics = self.consensus.raft().metrics();
+        let is_awaited =
+            |metrics: &RaftMetrics| metrics.state.is_leader() && answered(metrics, raft_id) < Some(self.sent);
+        let waiting = async { while is_awaited(&metrics.borrow_watched()) && metrics.changed().await.is_ok() {} };
+        timeout_at(self.deadline, waiting).await.is_err()
+    }
+}
+
+/// The time of [`answered`] on the boot clock, which shows `now_ms` now.
+pub(crate) fn answered_ms(metrics: &RaftMetrics, raft_id: u64, now_ms: u64) -> Option<u64> {
+    let ago_ms = u64::try_from(answered(metrics, raft_id)?.elapsed().as_millis()).ok()?;
+    Some(now_ms.saturating_sub(ago_ms))
+}
+
 /// When this leader sent the newest message that the member has answered.
-pub(crate) fn answered(metrics: &RaftMetrics, raft_id: u64) -> Option<InstantOf<TypeConfig>> {
+fn answered(metrics: &RaftMetrics, raft_id: u64) -> Option<InstantOf<TypeConfig>> {
     metrics.heartbeat.as_ref()?.get(&raft_id)?.map(|sent| *sent)
 }

@@ -242,10 +242,7 @@ async fn no_command_relies_on_a_voter_that_has_just_died() {
     let mut trial = Trial::start(settings(3)).await;
     let shell = Shell::of(&trial);
     let [dead, alive] = followers_in_order(&trial).await;
-    eventually_holds("a restart is safe", async || {
-        shell.run(&["cluster", "upgrade", "check"]).output().await.unwrap().status.success()
-    })
-    .await;
+    restart_is_safe(&shell).await;
     let dead_position = trial.position(&dead);
     trial.node(dead_position).kill().await.unwrap();
     let check = async |words: &[&str], code, expected: &str| {
@@ -263,6 +260,32 @@ async fn no_command_relies_on_a_voter_that_has_just_died() {
     );
     trial.cluster.restart(dead_position).await.unwrap();
     trial.stop().await;
+}
+
+#[tokio::test]
+async fn voters_that_have_just_died_are_not_among_the_remaining_ones() {
+    let mut trial = Trial::start(Settings { voters: Some(5), ..settings(5) }).await;
+    so_many_vote(&trial, 5).await;
+    restart_is_safe(&Shell::of(&trial)).await;
+    let mut members = trial.client.members().await.unwrap().members;
+    // If all were alive, the leader and the two oldest followers would keep their votes.
+    members.sort_by_key(|member| (member.role == MemberRole::Leader, member.storage));
+    let (dead, alive) = members.split_at(2);
+    for member in dead {
+        trial.node(trial.position(&member.node)).kill().await.unwrap();
+    }
+    trial.client.set_voters(3, None).await.unwrap();
+    so_many_vote(&trial, 3).await;
+    assert_eq!(voters(&trial).await, alive.iter().map(|member| member.node.clone()).collect());
+    for member in dead {
+        trial.cluster.restart(trial.position(&member.node)).await.unwrap();
+    }
+    trial.stop().await;
+}
+
+async fn restart_is_safe(shell: &Shell) {
+    let is_safe = async || shell.run(&["cluster", "upgrade", "check"]).output().await.unwrap().status.success();
+    eventually_holds("a restart is safe", is_safe).await;
 }
 
 /// The two followers, in the order in which a leader asks them to take over if nothing else distinguishes them.

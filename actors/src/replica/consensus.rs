@@ -116,6 +116,10 @@ impl Group for ConsensusReplica {
         members_seen(&self.consensus)
     }
 
+    fn probed_members(&self) -> BoxFuture<'_, Option<Members>> {
+        async { members_in(&self.consensus, &self.consensus.probed_status().await) }.boxed()
+    }
+
     fn change(&self, change: Change) -> BoxFuture<'_, ()> {
         async move {
             let plain = |ids: BTreeSet<RaftId>| ids.into_iter().map(|id| id.0).collect::<BTreeSet<u64>>();
@@ -175,9 +179,14 @@ pub fn drawbacks(consensus: &Consensus, voter: &Peer) -> Drawbacks {
     consensus.inspect(|ledger| Drawbacks::of(ledger, &NodeKey(voter.node_key)))
 }
 
-/// The members, where this node leads a cluster that was founded.
+/// The members by the current status; see [`members_in`].
 pub fn members_seen(consensus: &Consensus) -> Option<Members> {
     let status = consensus.status().borrow().clone();
+    members_in(consensus, &status)
+}
+
+/// The members by this status. `None` unless this node leads a cluster that was founded.
+pub fn members_in(consensus: &Consensus, status: &Status) -> Option<Members> {
     if !status.is_leader() {
         return None;
     }

@@ -349,6 +349,10 @@ impl Group for Alone {
         None
     }
 
+    fn probed_members(&self) -> BoxFuture<'_, Option<Members>> {
+        std::future::ready(None).boxed()
+    }
+
     fn change(&self, _: Change) -> BoxFuture<'_, ()> {
         std::future::ready(()).boxed()
     }

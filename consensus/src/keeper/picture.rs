@@ -1,6 +1,6 @@
 //! Builds a status from openraft's metrics and our own parts.
 
-use openraft::{Instant as _, ServerState};
+use openraft::ServerState;
 
 use super::strides::Sight;
 use crate::consensus::Consensus;
@@ -59,14 +59,10 @@ fn role(metrics: &RaftMetrics) -> Role {
 pub(super) fn sights(metrics: &RaftMetrics, now_ms: u64) -> Vec<Sight> {
     let last_index = metrics.last_log_index.unwrap_or(0);
     let others = metrics.replication.iter().flatten().filter(|(raft_id, _)| **raft_id != metrics.id);
-    let answered_ms = |raft_id: &u64| {
-        let answered = probe::answered(metrics, *raft_id)?;
-        Some(now_ms.saturating_sub(u64::try_from(answered.elapsed().as_millis()).ok()?))
-    };
     let sights = others.map(|(raft_id, matched)| {
         let matched_index = matched.map(|matched| matched.index);
         let is_whole = matched_index.is_some_and(|index| index >= last_index);
-        Sight { raft_id: *raft_id, matched_index, is_whole, answered_ms: answered_ms(raft_id) }
+        Sight { raft_id: *raft_id, matched_index, is_whole, answered_ms: probe::answered_ms(metrics, *raft_id, now_ms) }
     });
     sights.collect()
 }

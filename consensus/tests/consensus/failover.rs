@@ -161,8 +161,9 @@ async fn a_probe_finds_only_the_voter_that_has_just_failed() {
     let cluster = Cluster::of(3, fast()).await;
     let [leader, failed, other] = leader_and_followers(&cluster).await;
     cluster.network.partition(&[failed.key], &[leader.key, other.key]);
-    assert_eq!(Vec::from_iter(leader.consensus.unresponsive_voters().await.into_keys()), [failed.raft_id()]);
-    assert!(other.consensus.unresponsive_voters().await.is_empty());
+    let mut stalled = leader.consensus.probed_status().await.progress;
+    stalled.retain(|member| member.stalled_since_ms.is_some());
+    assert_eq!(Vec::from_iter(stalled.iter().map(|member| member.raft_id)), [failed.raft_id()]);
     cluster.stop_all().await;
 }
 

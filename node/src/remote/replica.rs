@@ -94,6 +94,10 @@ impl Group for RemoteLedger {
         self.replica().and_then(Group::members)
     }
 
+    fn probed_members(&self) -> BoxFuture<'_, Option<Members>> {
+        async { self.replica()?.probed_members().await }.boxed()
+    }
+
     fn change(&self, change: Change) -> BoxFuture<'_, ()> {
         self.replica().map_or_else(|| std::future::ready(()).boxed(), |replica| replica.change(change))
     }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use quorla_actors::{
     membership::Members,
-    replica::{drawbacks, members_seen},
+    replica::{drawbacks, members_in, members_seen},
 };
 use quorla_client::{
     ErrorBody, ErrorCode, MemberRole, MemberView, MemberWish, MembersView, ReadLevel, Reply, SetVoters,
 };
-use quorla_consensus::{HandOverError, MemberProgress, Peer};
+use quorla_consensus::{HandOverError, MemberProgress, Peer, Status};
 use quorla_ledger::{
     Command, Ledger, command,
     ids::{NodeKey, Principal, RaftId},
@@ -25,15 +25,7 @@ use crate::{
 
 impl Dispatch {
     pub(crate) async fn members_seen(&self) -> Result<(u64, Reply), ErrorBody> {
-        // Operators decide from this reply whether a voter may be stopped, so it must show one that has just died.
-        let unresponsive = self.consensus.unresponsive_voters().await;
-        let mut shown = self.show_members(&self.leading("look at the members")?);
-        for member in &mut shown.members {
-            let silence = member.storage.and_then(|raft_id| unresponsive.get(&raft_id));
-            let silence_ms = silence.map(|silence| u64::try_from(silence.as_millis()).unwrap_or(u64::MAX));
-            member.stalled_ms = member.stalled_ms.or(silence_ms);
-        }
-        Ok((self.applied_index(), Reply::Members(shown)))
+        self.members_reply("look at the members").await
     }
 
     pub(crate) async fn set_voters(&self, principal: Principal, asked: SetVoters) -> Result<(u64, Reply), ErrorBody> {
@@ -45,8 +37,7 @@ impl Dispatch {
         let reply::Reply::VotersSet = self.change(attempt, &set).await? else {
             return Err(refuse::unexpected(attempt));
         };
-        let members = self.leading(attempt)?;
-        Ok((self.applied_index(), Reply::Members(self.show_members(&members))))
+        self.members_reply(attempt).await
     }
 
     pub(crate) async fn transfer_leader(&self, to: Option<String>) -> Result<(u64, Reply), ErrorBody> {
@@ -75,9 +66,8 @@ impl Dispatch {
             HandOverError::NotLeader => self.not_leading(attempt),
             HandOverError::NobodyFits => {
                 let who = to.map_or_else(|| "no other node can".to_owned(), |(name, _)| format!("{name} can't"));
-                ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {who} lead now")).hint(
-                    "Only a voter that answers within a second and is up to date can take over: quorla cluster members",
-                )
+                ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {who} lead now"))
+                    .hint("Only a voter that answers and is up to date can take over: quorla cluster members")
             }
             HandOverError::NotTaken => ErrorBody::new(ErrorCode::OutcomeUnknown, format!("{attempt}: {error}"))
                 .hint("See who leads: quorla cluster status"),
@@ -89,6 +79,13 @@ impl Dispatch {
         members_seen(&self.consensus).ok_or_else(|| self.not_leading(attempt))
     }
 
+    /// As [`Self::leading`], but a member that has just died counts as silent. Also returns the status after the probe.
+    pub(crate) async fn probe_members(&self, attempt: &str) -> Result<(Members, Status), ErrorBody> {
+        let status = self.consensus.probed_status().await;
+        let members = members_in(&self.consensus, &status).ok_or_else(|| self.not_leading(attempt))?;
+        Ok((members, status))
+    }
+
     pub(crate) fn not_leading(&self, attempt: &str) -> ErrorBody {
         match self.leader_address() {
             Some(leader) => ErrorBody::new(ErrorCode::NotLeader, format!("{attempt}: another node leads"))
@@ -98,17 +95,18 @@ impl Dispatch {
         }
     }
 
-    fn show_members(&self, members: &Members) -> MembersView {
-        let (progress, is_settled) = {
-            let status = self.consensus.status();
-            let status = status.borrow();
-            (status.progress.clone(), status.is_settled)
-        };
+    /// Operators decide from this reply whether a voter may be stopped, so it must show one that has just died.
+    async fn members_reply(&self, attempt: &str) -> Result<(u64, Reply), ErrorBody> {
+        let (members, status) = self.probe_members(attempt).await?;
+        Ok((self.applied_index(), Reply::Members(self.show_members(&members, &status))))
+    }
+
+    fn show_members(&self, members: &Members, status: &Status) -> MembersView {
         let reachable: BTreeSet<KeyId> = self.members.borrow().iter().map(|member| member.key).collect();
         let now_ms = SystemClock.boot_ms();
         let mut shown = self.consensus.inspect(|ledger| {
             let show = |key: &NodeKey, role, storage: Option<RaftId>| {
-                let progress = progress.iter().find(|progress| Some(RaftId(progress.raft_id)) == storage);
+                let progress = status.progress.iter().find(|progress| Some(RaftId(progress.raft_id)) == storage);
                 let is_up = ledger.node_by_key(key).is_some_and(|node| node.record().up);
                 MemberView {
                     node: name_of(ledger, key),
@@ -134,7 +132,7 @@ impl Dispatch {
             (!votes(one), &one.node, one.storage).cmp(&(!votes(other), &other.node, other.storage))
         });
         let voters_wanted = u8::try_from(members.voters_wanted).unwrap_or(u8::MAX);
-        MembersView { voters_wanted, members: shown, is_changing: !is_settled }
+        MembersView { voters_wanted, members: shown, is_changing: !status.is_settled }
     }
 }
 

@@ -6,11 +6,11 @@ use quorla_actors::membership::Members;
 use quorla_client::{ErrorBody, ErrorCode, ReadLevel, Removal, RemoveNode, Reply, limits::REASON_BYTES_MAX};
 use quorla_ledger::{
     Command, Ledger, command,
-    ids::{KeyId as LedgerKey, Principal, RaftId},
+    ids::{KeyId as LedgerKey, Principal},
     record::NodeRecord,
     reply,
 };
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep};
 
 use crate::answer::{
     Dispatch,
@@ -20,6 +20,8 @@ use crate::answer::{
 
 /// By then a leader that was elected just now has heard of all voters that are alive.
 const HEARD_MAX: Duration = Duration::from_secs(2);
+/// The pause between two probes during that time.
+const PROBE_PAUSE: Duration = Duration::from_millis(100);
 
 impl Dispatch {
     pub(crate) async fn remove_node(&self, principal: Principal, asked: RemoveNode) -> Result<(u64, Reply), ErrorBody> {
@@ -74,21 +76,20 @@ impl Dispatch {
 
     /// The members, once the others can go on without this node.
     async fn able_without(&self, attempt: &str, record: &NodeRecord) -> Result<Members, ErrorBody> {
-        let (mut status, heard_by) = (self.consensus.status(), Instant::now() + HEARD_MAX);
-        let unresponsive = self.consensus.unresponsive_voters().await;
+        let heard_by = Instant::now() + HEARD_MAX;
         loop {
-            let mut members = self.leading(attempt)?;
-            members.silent.extend(unresponsive.keys().copied().map(RaftId));
+            let (members, _) = self.probe_members(attempt).await?;
             if members.carry_without(&record.key) {
                 return Ok(members);
             }
-            if !matches!(timeout_at(heard_by, status.changed()).await, Ok(Ok(()))) {
+            if Instant::now() >= heard_by {
                 let name = &record.name;
                 let message =
                     format!("{attempt}: without {name}, too few of the other voters answer to form a majority");
                 return Err(ErrorBody::new(ErrorCode::NodeVotes, message)
                     .hint("See which make no progress: quorla cluster members"));
             }
+            sleep(PROBE_PAUSE).await;
         }
     }
 }

@@ -117,7 +117,8 @@ impl MembershipArguments {
         let may_replace = replaced.is_none_or(|replaced| replaced.elapsed() >= replace_every);
         let terms = Terms { nodes_expected, may_replace };
         let mut change = next_change(&self.group.members()?, terms)?;
-        // R25: if most of the new voters are dead, the change stops all writes and can't be undone.
+        // R25: if most of the voters after a change are dead, it stops all writes and can't be undone. `Replace` removes only a
+        // dead vote, `Settle` needs no voter that isn't needed already, and `HandOver` has its own probe.
         if matches!(change, Change::Promote(_) | Change::Relieve { .. } | Change::Demote(_)) {
             change = next_change(&self.group.probed_members().await?, terms)?;
         }

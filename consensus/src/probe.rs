@@ -56,18 +56,21 @@ impl<'c> Probe<'c> {
     pub(crate) async fn send(consensus: &'c Consensus) -> Self {
         let sent = InstantOf::<TypeConfig>::now();
         let deadline = Instant::now() + consensus.answer_timeout();
-        // If Raft has stopped or hangs, `is_missed_by` notices that, too.
+        // If the heartbeat can't be sent, all members miss it.
         let _ = timeout_at(deadline, consensus.raft().trigger().heartbeat()).await;
         Self { consensus, sent, deadline }
     }
 
-    /// Waits for this member's answer, and returns whether the deadline came first. `false` if this node does not lead.
+    /// Waits for this member's answer. Returns `true` if the deadline passes first, or if this node stops leading.
     pub(crate) async fn is_missed_by(&self, raft_id: u64) -> bool {
         let mut metrics = self.consensus.raft().metrics();
-        let is_awaited =
-            |metrics: &RaftMetrics| metrics.state.is_leader() && answered(metrics, raft_id) < Some(self.sent);
-        let waiting = async { while is_awaited(&metrics.borrow_watched()) && metrics.changed().await.is_ok() {} };
-        timeout_at(self.deadline, waiting).await.is_err()
+        while answered(&metrics.borrow_watched(), raft_id) < Some(self.sent) {
+            let may_answer = metrics.borrow_watched().state.is_leader() && Instant::now() < self.deadline;
+            if !may_answer || !matches!(timeout_at(self.deadline, metrics.changed()).await, Ok(Ok(()))) {
+                return true;
+            }
+        }
+        false
     }
 }
 

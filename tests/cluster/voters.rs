@@ -243,6 +243,8 @@ async fn no_command_relies_on_a_voter_that_has_just_died() {
     let shell = Shell::of(&trial);
     let [dead, alive] = followers_in_order(&trial).await;
     restart_is_safe(&shell).await;
+    let leave = ["node", "leave", &alive, "--shrink", "--dry-run"];
+    assert!(!told(&shell, &leave, 0).await.contains("the majority needs"));
     let dead_position = trial.position(&dead);
     trial.node(dead_position).kill().await.unwrap();
     let check = async |words: &[&str], code, expected: &str| {
@@ -256,6 +258,7 @@ async fn no_command_relies_on_a_voter_that_has_just_died() {
     tokio::join!(
         check(&["cluster", "upgrade", "check"], 1, &no_majority),
         check(&remove, 5, "too few of the other voters"),
+        check(&leave, 0, "the majority needs the vote"),
         check(&transfer, 2, "can't lead now"),
     );
     trial.cluster.restart(dead_position).await.unwrap();

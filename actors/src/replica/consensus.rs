@@ -179,13 +179,13 @@ pub fn drawbacks(consensus: &Consensus, voter: &Peer) -> Drawbacks {
     consensus.inspect(|ledger| Drawbacks::of(ledger, &NodeKey(voter.node_key)))
 }
 
-/// The members by the current status; see [`members_in`].
+/// The members according to the current status; see [`members_in`].
 pub fn members_seen(consensus: &Consensus) -> Option<Members> {
     let status = consensus.status().borrow().clone();
     members_in(consensus, &status)
 }
 
-/// The members by this status. `None` unless this node leads a cluster that was founded.
+/// The members according to `status`. `None` unless this node leads a cluster that was founded.
 pub fn members_in(consensus: &Consensus, status: &Status) -> Option<Members> {
     if !status.is_leader() {
         return None;

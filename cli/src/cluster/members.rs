@@ -72,6 +72,11 @@ pub(crate) fn node_votes(members: &[MemberView], node: &str) -> bool {
     members.iter().any(|member| member.node == node && votes(member))
 }
 
+/// Whether the member votes and answers. A dead node counts as up until its lease expires, but as stalled sooner.
+pub(crate) const fn is_working_voter(member: &MemberView) -> bool {
+    votes(member) && member.up && member.stalled_ms.is_none()
+}
+
 pub(crate) const fn votes(member: &MemberView) -> bool {
     matches!(member.role, MemberRole::Leader | MemberRole::Voter)
 }

@@ -20,8 +20,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla node drain n2 --reason 'n
     and run again on other nodes; this does not count as one of their attempts. `--deadline 0` moves them at once. If \
     you drain a node again, options that you leave out stay as they were.";
 
-/// How long to wait for the list of nodes, which is needed only for a warning.
-const LIST_MAX: Duration = Duration::from_secs(5);
+/// How long to wait for a list of nodes or members, which is needed only for a warning.
+pub(super) const LIST_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Args)]
 pub(crate) struct Drain {
@@ -98,6 +98,9 @@ pub(super) async fn take_out(
     }
     if no_other_node_takes_jobs(client, &node).await {
         output.say(format!("warning: no other node takes new jobs; without {node}, jobs wait until one does"));
+    }
+    if leaves {
+        leave::warn_if_vote_is_needed(client, &node, output).await;
     }
     if !waits {
         return Ok(work);

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use clap::Args;
-use quorla_client::{Client, Error, MemberRole, MemberWish};
+use quorla_client::{Client, Error, MemberWish};
 
-use super::drain::{Goodbye, How, Undrain, document, take_out};
+use super::drain::{Goodbye, How, LIST_MAX, Undrain, document, take_out};
+use crate::cluster::{self, is_working_voter, node_votes};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Output, printed};
@@ -41,6 +42,18 @@ pub(super) async fn run(leave: Leave, session: &Session, output: &Output) -> Res
     printed(output, &document(&work), Exit::OK)
 }
 
+/// Warns if stopping the node now would leave the cluster without a majority. Says nothing if the leader does not answer in time.
+pub(super) async fn warn_if_vote_is_needed(client: &Client, node: &str, output: &Output) {
+    let Ok(Ok(view)) = tokio::time::timeout(LIST_MAX, client.members()).await else { return };
+    let voters = view.members.iter().filter(|member| cluster::votes(member));
+    let others = voters.clone().filter(|voter| voter.node != node && is_working_voter(voter));
+    if node_votes(&view.members, node) && 2 * others.count() <= voters.count() {
+        output.say(format!(
+            "warning: the majority needs the vote of {node}; do not stop it while `quorla cluster members` shows it as a voter or as the leader"
+        ));
+    }
+}
+
 /// Waits until a leaving node has no vote any more, at most until the timeout. Then its process can be stopped.
 pub(super) async fn wait_for_its_vote(
     client: &Client,
@@ -72,8 +85,7 @@ async fn votes(client: &Client, node: &str) -> Result<bool, Fault> {
     if own.iter().any(|member| member.wish != Some(MemberWish::Leaves)) {
         return Err(Error::NodeUndrained { node: node.to_owned() }.into());
     }
-    let votes = own.iter().any(|member| matches!(member.role, MemberRole::Leader | MemberRole::Voter));
-    Ok(votes || seen.is_changing)
+    Ok(node_votes(&seen.members, node) || seen.is_changing)
 }
 
 fn still_votes(node: &str) -> Fault {

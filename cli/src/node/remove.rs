@@ -6,7 +6,7 @@ use clap::Args;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, MemberView, Removal, RemovalTerms};
 
-use crate::cluster::votes;
+use crate::cluster::{is_working_voter, votes};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::key;
@@ -23,7 +23,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla node remove n3 --reason '
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// After this time, the command says what it waits for.
-const SILENT_MAX: Duration = Duration::from_secs(2);
+const NOTICE_AFTER: Duration = Duration::from_secs(2);
 /// How long to wait. A lease ends within this time; the rest of the removal continues in the background.
 const DONE_MAX: Duration = Duration::from_secs(15);
 
@@ -73,8 +73,10 @@ async fn is_forgotten(client: &Client, node: &str, output: &Output) -> Result<bo
         if client.members().await?.members.iter().all(|member| member.node != node) {
             return Ok(true);
         }
-        if !is_told && since.elapsed() >= SILENT_MAX {
-            output.say(format!("quorla: the key of {node} is refused now; waiting until it has no lease and no vote"));
+        if !is_told && since.elapsed() >= NOTICE_AFTER {
+            output.say(format!(
+                "quorla: the key of {node} is refused now; waiting until the node has no lease and no vote"
+            ));
             is_told = true;
         }
         tokio::time::sleep(LOOK_EVERY).await;
@@ -86,8 +88,7 @@ async fn is_forgotten(client: &Client, node: &str, output: &Output) -> Result<bo
 fn survives_a_failure(members: &[MemberView], removed: &str) -> bool {
     let voters = members.iter().filter(|member| votes(member) && member.node != removed);
     let majority = voters.clone().count() / 2 + 1;
-    // A dead node counts as up until its lease expires. It counts as stalled sooner.
-    voters.filter(|voter| voter.up && voter.stalled_ms.is_none()).count() > majority
+    voters.filter(|voter| is_working_voter(voter)).count() > majority
 }
 
 fn document(removal: &Removal) -> Document {

@@ -25,19 +25,22 @@ use crate::{
 
 impl Dispatch {
     pub(crate) async fn members_seen(&self) -> Result<(u64, Reply), ErrorBody> {
-        self.members_reply("look at the members").await
+        // Operators decide from this reply whether a voter may be stopped, so it must show one that has just died.
+        self.members_reply("look at the members", &self.consensus.probed_status().await)
     }
 
     pub(crate) async fn set_voters(&self, principal: Principal, asked: SetVoters) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "set the number of voters";
-        self.leading(attempt)?;
+        // The probe comes first: losing leadership during it must not turn a committed change into an error.
+        let status = self.consensus.probed_status().await;
+        self.leading_in(attempt, &status)?;
         let SetVoters { request_id, voters, idempotency_key: key } = asked;
         let request = command::Request { principal, id: request_id.into(), key };
         let set = Command::SetVoters { request, voters: voters.into() };
         let reply::Reply::VotersSet = self.change(attempt, &set).await? else {
             return Err(refuse::unexpected(attempt));
         };
-        self.members_reply(attempt).await
+        self.members_reply(attempt, &status)
     }
 
     pub(crate) async fn transfer_leader(&self, to: Option<String>) -> Result<(u64, Reply), ErrorBody> {
@@ -79,11 +82,9 @@ impl Dispatch {
         members_seen(&self.consensus).ok_or_else(|| self.not_leading(attempt))
     }
 
-    /// As [`Self::leading`], but a member that has just died counts as silent. Also returns the status after the probe.
-    pub(crate) async fn probe_members(&self, attempt: &str) -> Result<(Members, Status), ErrorBody> {
-        let status = self.consensus.probed_status().await;
-        let members = members_in(&self.consensus, &status).ok_or_else(|| self.not_leading(attempt))?;
-        Ok((members, status))
+    /// As [`Self::leading`], according to `status`.
+    pub(crate) fn leading_in(&self, attempt: &str, status: &Status) -> Result<Members, ErrorBody> {
+        members_in(&self.consensus, status).ok_or_else(|| self.not_leading(attempt))
     }
 
     pub(crate) fn not_leading(&self, attempt: &str) -> ErrorBody {
@@ -95,10 +96,9 @@ impl Dispatch {
         }
     }
 
-    /// Operators decide from this reply whether a voter may be stopped, so it must show one that has just died.
-    async fn members_reply(&self, attempt: &str) -> Result<(u64, Reply), ErrorBody> {
-        let (members, status) = self.probe_members(attempt).await?;
-        Ok((self.applied_index(), Reply::Members(self.show_members(&members, &status))))
+    fn members_reply(&self, attempt: &str, status: &Status) -> Result<(u64, Reply), ErrorBody> {
+        let members = self.leading_in(attempt, status)?;
+        Ok((self.applied_index(), Reply::Members(self.show_members(&members, status))))
     }
 
     fn show_members(&self, members: &Members, status: &Status) -> MembersView {

@@ -78,7 +78,7 @@ impl Dispatch {
     async fn able_without(&self, attempt: &str, record: &NodeRecord) -> Result<Members, ErrorBody> {
         let heard_by = Instant::now() + HEARD_MAX;
         loop {
-            let (members, _) = self.probe_members(attempt).await?;
+            let members = self.leading_in(attempt, &self.consensus.probed_status().await)?;
             if members.carry_without(&record.key) {
                 return Ok(members);
             }
@@ -87,7 +87,7 @@ impl Dispatch {
                 let message =
                     format!("{attempt}: without {name}, too few of the other voters answer to form a majority");
                 return Err(ErrorBody::new(ErrorCode::NodeVotes, message)
-                    .hint("See which make no progress: quorla cluster members"));
+                    .hint("Nothing has changed, and its key is still valid. See which voters are stalled: quorla cluster members"));
             }
             sleep(PROBE_PAUSE).await;
         }

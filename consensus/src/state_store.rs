@@ -25,6 +25,7 @@ mod apply;
 mod checksums;
 mod content_hash;
 mod database;
+mod deletions;
 mod error;
 mod first_keys;
 mod install;

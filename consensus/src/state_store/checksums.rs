@@ -19,6 +19,8 @@ fn open_each_file(rocks: &DB) -> Result<(), rocksdb::Error> {
     for first_key in rocks.live_files()?.into_iter().filter_map(|file| file.start_key) {
         let mut options = ReadOptions::default();
         options.fill_cache(false);
+        #[expect(deprecated, reason = "no other option keeps a seek from skipping files that a range deletion covers")]
+        options.set_ignore_range_deletions(true);
         options.set_iterate_upper_bound([first_key.as_slice(), &[0]].concat());
         let mut records = rocks.raw_iterator_opt(options);
         records.seek(first_key);
@@ -92,5 +94,10 @@ mod tests {
         let rocks = open(directory.path());
         assert_eq!(verify_blocks(&rocks), Ok(()));
         assert!(is_damage(&verify(&rocks).unwrap_err()));
+
+        let mut batch = rocksdb::WriteBatch::default();
+        batch.delete_range([10], [30]);
+        rocks.write(batch).unwrap();
+        assert!(is_damage(&verify(&rocks).unwrap_err()), "a compaction would still read the file");
     }
 }

@@ -11,6 +11,7 @@ use quorla_ledger::{Change, Changes};
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
+use super::deletions::{RANGES_PER_FLUSH, delete_ranges};
 use super::first_keys::FirstKeys;
 use super::{StateError, StateOptions};
 use crate::codec;
@@ -145,7 +146,9 @@ impl StateDb {
         let bytes = changes.bytes() + more_bytes + (changes.record_count() + 1) * RECORD_BYTES_MORE;
         let mut batch = WriteBatch::with_capacity_bytes(bytes);
         let mut whole = Vec::new();
-        for (key, value) in changes.sorted().chain(one_more) {
+        let mut sorted = changes.sorted().collect();
+        let checked = delete_ranges(self.rocks(), self.group, &mut sorted, &mut batch);
+        for (key, value) in sorted.into_iter().chain(one_more) {
             keys::write_state(&mut whole, self.group, key);
             match value {
                 Some(value) => batch.put(&whole, value),
@@ -154,7 +157,7 @@ impl StateDb {
         }
         let mut options = WriteOptions::default();
         options.disable_wal(true);
-        let written = self.rocks().write_opt(batch, &options);
+        let written = checked.and_then(|()| self.rocks().write_opt(batch, &options));
         let written = written.map_err(|error| self.failed_write.get_or_init(|| error.into_string()));
         written.map_err(StateError::rocks("write", &self.path))
     }
@@ -280,8 +283,8 @@ fn rocks_options(state: &StateOptions) -> Options {
     blocks.set_block_cache(&state.block_cache);
     blocks.set_block_size(BLOCK_BYTES);
     blocks.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
-    let options =
-        Options::default().get_options_from_string([INSERT_HINTS, FILES_BY_TABLE, LAST_LEVEL_DELAY].join(";"));
+    let options = Options::default()
+        .get_options_from_string([INSERT_HINTS, FILES_BY_TABLE, LAST_LEVEL_DELAY, RANGES_PER_FLUSH].join(";"));
     let mut options = options.expect("RocksDB knows these options");
     options.set_level_zero_file_num_compaction_trigger(FLUSHES_PER_COMPACTION);
     options.set_max_bytes_for_level_base(FIRST_LEVEL_BYTES);

@@ -1,0 +1,149 @@
+//! Deletes many neighbouring records with one range deletion, instead of one marker for each.
+//!
+//! RocksDB flushes and compacts each marker like a record, and retention deletes as many records as a cluster writes. Each replica
+//! decides for itself where it uses a range: the same records remain either way.
+
+use std::ops::ControlFlow;
+
+use quorla_ledger::Change;
+use quorla_ledger::tables::Table;
+use rocksdb::{DB, Direction, Error, ErrorKind, WriteBatch};
+
+use super::walk::{Span, walk};
+use crate::keys::{self, GroupId};
+
+/// Ranges hardly fill a write buffer, and the first read after a new one sorts them all. This many cause a flush.
+pub(super) const RANGES_PER_FLUSH: &str = "memtable_max_range_deletions=256";
+/// The large tables whose first records retention deletes.
+const TABLES: [Table; 3] = [Table::EndedAt, Table::Ended, Table::Requests];
+/// A range replaces at least this many markers, because each range makes reads a little slower.
+const RANGE_KEYS_MIN: usize = 256;
+/// The check of a range gives up after this many markers and old versions in a row.
+const SKIPPED_KEYS_MAX: u64 = 1_024;
+
+/// Moves the deletions at the start of each table from `sorted` to an empty batch, where a range can replace them. Nothing else
+/// may be written to `rocks` before that batch.
+pub(super) fn delete_ranges(
+    rocks: &DB,
+    group: GroupId,
+    sorted: &mut Vec<Change<'_>>,
+    batch: &mut WriteBatch,
+) -> Result<(), Error> {
+    for prefix in TABLES.map(Table::prefix) {
+        let start = sorted.partition_point(|(key, _)| *key < prefix.as_slice());
+        let deletions = sorted[start..].iter().take_while(|(key, value)| value.is_none() && key.starts_with(&prefix));
+        let deleted: Vec<&[u8]> = deletions.map(|(key, _)| *key).collect();
+        if let Some(end) = range_end(rocks, group, &deleted)? {
+            batch.delete_range(keys::state(group, deleted[0]), keys::state(group, deleted[end]));
+            sorted.drain(start..start + end);
+        }
+    }
+    Ok(())
+}
+
+/// The largest `end` for which all stored keys in `deleted[0]..deleted[end]` are in `deleted`. `None` if that range is too
+/// short, or if checking it would take too long.
+fn range_end(rocks: &DB, group: GroupId, deleted: &[&[u8]]) -> Result<Option<usize>, Error> {
+    if deleted.len() <= RANGE_KEYS_MIN {
+        return Ok(None);
+    }
+    let mut end = deleted.len() - 1;
+    let span = Span::of(&[]).from(deleted[0]).below(Some(deleted[end]));
+    let mut options = span.options(group).expect("the keys are sorted, and differ");
+    options.set_max_skippable_internal_keys(SKIPPED_KEYS_MAX);
+    options.fill_cache(false);
+    let mut next = 0;
+    let walked = walk(rocks.raw_iterator_opt(options), Direction::Forward, |stored, _| {
+        while deleted[next] != stored {
+            if deleted[next] > stored {
+                end = next - 1;
+                return ControlFlow::Break(());
+            }
+            next += 1;
+        }
+        next += 1;
+        ControlFlow::Continue(())
+    });
+    match walked {
+        Ok(()) => Ok((end >= RANGE_KEYS_MIN).then_some(end)),
+        Err(error) if error.kind() == ErrorKind::Incomplete => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use quorla_ledger::Changes;
+    use quorla_ledger::defect::Defect;
+    use rocksdb::IteratorMode;
+
+    use super::*;
+    use crate::state_store::StateOptions;
+    use crate::state_store::database::open_current;
+
+    const GROUP: GroupId = GroupId(0);
+
+    fn key(table: Table, number: u16) -> Vec<u8> {
+        [table.prefix().as_slice(), &number.to_be_bytes()].concat()
+    }
+
+    #[test]
+    fn a_range_ends_before_the_first_record_that_stays() {
+        let directory = tempfile::tempdir().unwrap();
+        let rocks = DB::open_default(directory.path()).unwrap();
+        let stored = |number| keys::state(GROUP, &key(Table::Ended, number));
+        (100..5_000).for_each(|number| rocks.put(stored(number), []).unwrap());
+        (2_000..4_000).for_each(|number| rocks.delete(stored(number)).unwrap());
+        let check = |numbers: &mut dyn Iterator<Item = u16>, replaced: usize| {
+            let changes: Changes = numbers.map(|number| (key(Table::Ended, number), None::<Vec<u8>>)).collect();
+            let mut sorted = changes.sorted().collect();
+            delete_ranges(&rocks, GROUP, &mut sorted, &mut WriteBatch::default()).unwrap();
+            assert_eq!(sorted, Vec::from_iter(changes.sorted().skip(replaced)));
+        };
+        check(&mut (100..1_100), 999);
+        check(&mut (0..1_000), 999);
+        check(&mut (100..356), 0);
+        check(&mut (100..600).chain(601..1_100), 499);
+        check(&mut (100..101).chain(102..1_100), 0);
+        // Too many markers hide the record 4,000.
+        check(&mut (1_500..2_000).chain(4_001..4_500), 0);
+    }
+
+    #[test]
+    fn only_deleted_records_are_gone_after_flushes_compactions_and_restarts() {
+        let root = tempfile::tempdir().unwrap();
+        let open = || open_current(&StateOptions::alone(root.path(), GROUP, Defect::default())).unwrap();
+        let mut database = open();
+        let mut expected = BTreeSet::from([keys::applied(GROUP).to_vec()]);
+        for seed in 0..120_u8 {
+            let random = blake3::hash(&[seed]).as_bytes().map(u16::from);
+            let mut changes = Changes::default();
+            for (table, random) in TABLES.into_iter().zip(random.chunks(4)) {
+                let first = 2 * random[0];
+                let numbers = (first..first + 4 * random[1]).filter(|number| *number != 8 * random[2]);
+                let value = (random[3] % 2 == 0).then_some(b"".as_slice());
+                numbers.for_each(|number| changes.add((&key(table, number), value)));
+            }
+            for (key, value) in changes.iter() {
+                let key = keys::state(GROUP, key);
+                _ = if value.is_some() { expected.insert(key) } else { expected.remove(&key) };
+            }
+            database.store(&changes, &[seed], true).unwrap();
+            match random[31] % 8 {
+                0 | 1 => continue,
+                2 => database.flush().unwrap(),
+                3 => database.rocks().compact_range(None::<&[u8]>, None::<&[u8]>),
+                4 => {
+                    drop(database);
+                    database = open();
+                }
+                _ => {}
+            }
+            database.write_collected().unwrap();
+            let stored = database.rocks().iterator(IteratorMode::Start).map(|record| record.unwrap().0.into_vec());
+            assert!(stored.eq(expected.iter().cloned()), "seed {seed}");
+        }
+    }
+}

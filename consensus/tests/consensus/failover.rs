@@ -164,6 +164,7 @@ async fn a_probe_finds_only_the_voter_that_has_just_failed() {
     let mut stalled = leader.consensus.probed_status().await.progress;
     stalled.retain(|member| member.stalled_since_ms.is_some());
     assert_eq!(Vec::from_iter(stalled.iter().map(|member| member.raft_id)), [failed.raft_id()]);
+    assert!(other.consensus.probed_status().await.progress.is_empty());
     cluster.stop_all().await;
 }
 

@@ -20,7 +20,7 @@ use crate::session::Session;
 use crate::watch::Watch;
 
 pub(crate) use init::birth_fault;
-pub(crate) use members::{is_working_voter, node_votes, votes};
+pub(crate) use members::{is_working_voter, node_votes, spare_voters};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {

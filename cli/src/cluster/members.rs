@@ -77,7 +77,16 @@ pub(crate) const fn is_working_voter(member: &MemberView) -> bool {
     votes(member) && member.up && member.stalled_ms.is_none()
 }
 
-pub(crate) const fn votes(member: &MemberView) -> bool {
+/// How many more voters may fail before the majority is lost. `None` if the working voters are not a majority.
+pub(crate) fn spare_voters<'m>(
+    members: impl IntoIterator<Item = &'m MemberView>,
+    works: impl Fn(&MemberView) -> bool,
+) -> Option<usize> {
+    let voters: Vec<_> = members.into_iter().filter(|member| votes(member)).collect();
+    voters.iter().filter(|voter| works(voter)).count().checked_sub(voters.len() / 2 + 1)
+}
+
+pub(super) const fn votes(member: &MemberView) -> bool {
     matches!(member.role, MemberRole::Leader | MemberRole::Voter)
 }
 

@@ -6,7 +6,7 @@ use clap::Args;
 use quorla_client::{Client, Error, MemberWish};
 
 use super::drain::{Goodbye, How, LIST_MAX, Undrain, document, take_out};
-use crate::cluster::{self, is_working_voter, node_votes};
+use crate::cluster::{is_working_voter, node_votes, spare_voters};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Output, printed};
@@ -45,9 +45,8 @@ pub(super) async fn run(leave: Leave, session: &Session, output: &Output) -> Res
 /// Warns if stopping the node now would leave the cluster without a majority. Says nothing if the leader does not answer in time.
 pub(super) async fn warn_if_vote_is_needed(client: &Client, node: &str, output: &Output) {
     let Ok(Ok(view)) = tokio::time::timeout(LIST_MAX, client.members()).await else { return };
-    let voters = view.members.iter().filter(|member| cluster::votes(member));
-    let others = voters.clone().filter(|voter| voter.node != node && is_working_voter(voter));
-    if node_votes(&view.members, node) && 2 * others.count() <= voters.count() {
+    let spare = spare_voters(&view.members, |voter| voter.node != node && is_working_voter(voter));
+    if node_votes(&view.members, node) && spare.is_none() {
         output.say(format!(
             "warning: the majority needs the vote of {node}; do not stop it while `quorla cluster members` shows it as a voter or as the leader"
         ));

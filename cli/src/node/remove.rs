@@ -6,7 +6,7 @@ use clap::Args;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, MemberView, Removal, RemovalTerms};
 
-use crate::cluster::{is_working_voter, votes};
+use crate::cluster::{is_working_voter, spare_voters};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job::key;
@@ -86,9 +86,8 @@ async fn is_forgotten(client: &Client, node: &str, output: &Output) -> Result<bo
 
 /// Whether the voters other than `removed` keep a majority if one more of them fails.
 fn survives_a_failure(members: &[MemberView], removed: &str) -> bool {
-    let voters = members.iter().filter(|member| votes(member) && member.node != removed);
-    let majority = voters.clone().count() / 2 + 1;
-    voters.filter(|voter| is_working_voter(voter)).count() > majority
+    let others = members.iter().filter(|member| member.node != removed);
+    spare_voters(others, is_working_voter).is_some_and(|spare| spare > 0)
 }
 
 fn document(removal: &Removal) -> Document {

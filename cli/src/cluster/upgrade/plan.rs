@@ -3,7 +3,7 @@
 use quorla_client::{ClusterStatus, MemberView, NodeDisk, NodeRole, NodeView};
 use serde::Serialize;
 
-use crate::cluster::members::votes;
+use crate::cluster::members::{spare_voters, votes};
 
 /// How many entries a voter may lag behind while another one restarts; it catches up within moments.
 const LAG_MAX: u64 = 1_024;
@@ -110,9 +110,8 @@ fn against(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Vec
     let voters = members.iter().filter(|member| votes(member)).count();
     let unready = members.iter().filter(|member| votes(member) && !keeps_up(member));
     let unready: Vec<&str> = unready.map(|member| member.node.as_str()).collect();
-    let ready = voters - unready.len();
     // With a single voter, every restart interrupts the cluster.
-    if voters > 1 && ready.saturating_sub(1) <= voters / 2 {
+    if voters > 1 && spare_voters(members, keeps_up).is_none_or(|spare| spare == 0) {
         let cause = match unready.is_empty() {
             true => format!("the cluster has only {voters} voters"),
             false => format!("not answering or lagging: {}", unready.join(", ")),

@@ -87,7 +87,7 @@ impl Dispatch {
                 let message =
                     format!("{attempt}: without {name}, too few of the other voters answer to form a majority");
                 return Err(ErrorBody::new(ErrorCode::NodeVotes, message)
-                    .hint("Nothing has changed, and its key is still valid. See which voters are stalled: quorla cluster members"));
+                    .hint("Nothing has changed: this command did not revoke its key. See which voters are stalled: quorla cluster members"));
             }
             sleep(PROBE_PAUSE).await;
         }

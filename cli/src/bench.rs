@@ -24,6 +24,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use quorla_client::clock::Stopwatch;
 
+use crate::configured::assignment;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::figures::Figures;
@@ -145,6 +146,9 @@ struct Place {
     /// Directory for the data and logs of the cluster [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
     data_dir: Option<PathBuf>,
+    /// Set one configuration key of every node: retention.jobs=1000
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
+    overrides: Vec<(String, String)>,
 }
 
 #[derive(Debug, Args)]
@@ -264,6 +268,8 @@ impl BenchCommand {
     fn settings(&self) -> Settings {
         let voters = usize::from(self.place().nodes);
         let workers = if let Self::Idle(arguments) = self { usize::from(arguments.workers) } else { 0 };
+        let mut overrides = if matches!(self, Self::Growth(_)) { growth::overrides() } else { Vec::new() };
+        overrides.extend_from_slice(&self.place().overrides);
         Settings {
             nodes: voters + workers,
             voters: Some(voters),
@@ -274,7 +280,7 @@ impl BenchCommand {
                 _ => None,
             },
             log_filter: "warn".to_owned(),
-            overrides: if matches!(self, Self::Growth(_)) { growth::overrides() } else { Vec::new() },
+            overrides,
             ..Settings::default()
         }
     }

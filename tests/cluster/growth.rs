@@ -45,3 +45,13 @@ async fn the_new_cluster_is_frozen_too_while_the_other_one_is_measured() {
     assert_eq!(command.wait().await.unwrap().code(), Some(130));
     assert_eq!(std::fs::read_dir(temporary.path()).unwrap().count(), 0, "both clusters are removed");
 }
+
+#[tokio::test]
+async fn settings_reach_the_nodes() {
+    let (shell, temporary) = (Shell::of_nobody(), tempfile::tempdir().unwrap());
+    let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000", "--set", "retention.jobs=1"]);
+
+    let output = command.env("TMPDIR", temporary.path()).output().await.unwrap();
+
+    assert!(String::from_utf8_lossy(&output.stderr).contains("retention.jobs must be from 100"), "{output:?}");
+}

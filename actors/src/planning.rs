@@ -12,7 +12,7 @@ use quorla_ledger::{
     defect::Defect,
     ids::Fence,
     ledger::Ledger,
-    limits::{EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
+    limits::{EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
     plan::{Plan, PlanCursor},
     record::MetaRecord,
     reply::Reply,
@@ -20,7 +20,7 @@ use quorla_ledger::{
 };
 
 use permits::{Permits, Rated};
-use retention::{History, Retention};
+use retention::{COMMAND_JOBS_MAX, History, Retention};
 use schedules::Schedules;
 
 mod permits;
@@ -34,8 +34,6 @@ const FRUITLESS_PAUSE: Millis = Millis(50);
 /// How long retention waits after it has removed everything that was due. A large surplus ends the pause early.
 const RETENTION_PAUSE: Millis = Millis(5_000);
 
-/// Expiries of jobs that are on their way together: one at a time would be slower than jobs can end.
-const JOB_EXPIRIES_MAX: usize = 16;
 /// Runs that are advanced together.
 const RUNS_ADVANCED_MAX: usize = 128;
 /// Deliveries of the cluster's events that are proposed together.
@@ -244,6 +242,9 @@ impl Planner {
             let attempt = if let Some(Reply::Assigned(attempt)) = reply { Some(*attempt) } else { None };
             self.permits.answered(rated, attempt);
         }
+        if *task == Task::ExpireJobs && !retention::removed_all_jobs(reply) {
+            self.retain_again_at.remove(task);
+        }
         if let Some(left) = self.outstanding.get_mut(task) {
             *left -= 1;
             if *left == 0 {
@@ -305,8 +306,8 @@ impl Planner {
         let Self { retention, .. } = self;
         match task {
             Task::ExpireJobs => {
-                let jobs = retention.jobs(meta, history, now, JOB_EXPIRIES_MAX * EXPIRED_JOBS_MAX);
-                let each = jobs.chunks(EXPIRED_JOBS_MAX);
+                let jobs = retention.jobs(meta, history, now);
+                let each = jobs.chunks(COMMAND_JOBS_MAX);
                 each.map(|jobs| Command::ExpireJobs { jobs: jobs.to_vec() }).collect()
             }
             Task::ExpireRequests => {
@@ -315,7 +316,7 @@ impl Planner {
                 each.map(|requests| Command::ExpireRequests { requests: requests.to_vec() }).collect()
             }
             Task::ExpireEvents => {
-                let pages = retention.event_pages(meta, history, now, EXPIRED_RECORDS_MAX);
+                let pages = retention.event_pages(meta, history, now);
                 if pages.is_empty() { Vec::new() } else { vec![Command::ExpireEvents { pages }] }
             }
             Task::ExpireArrays => {
@@ -323,12 +324,12 @@ impl Planner {
                 array.map(|array| Command::ExpireArray { array }).into_iter().collect()
             }
             Task::ExpireDeliveries => {
-                let deliveries = retention::deliveries(history, now, EXPIRED_RECORDS_MAX);
+                let deliveries = retention::deliveries(history, now);
                 let command = (!deliveries.is_empty()).then_some(DefinitionCommand::ExpireDeliveries { deliveries });
                 command.into_iter().map(Command::from).collect()
             }
             Task::ExpireAudit => {
-                let last = retention.audit_rows(history, now, EXPIRED_RECORDS_MAX);
+                let last = retention.audit_rows(history, now);
                 last.map(|last| AuditCommand::Expire { last }.into()).into_iter().collect()
             }
             Task::FireSchedules | Task::AdvanceRuns | Task::DeliverClusterEvents => Vec::new(),

@@ -33,7 +33,8 @@ impl fmt::Display for Millis {
 pub struct Bytes(pub u64);
 
 impl Bytes {
-    pub(crate) fn of(bytes: &[u8]) -> Self {
+    /// The size of a slice.
+    pub fn of(bytes: &[u8]) -> Self {
         Self(to_u64(bytes.len()))
     }
 }

@@ -3,6 +3,8 @@
 //! Owns the choice of candidates; apply checks them again and does the removing. Reads a bounded number of records from
 //! the old end of a table, never a whole one.
 
+use std::ops::ControlFlow;
+
 use quorla_ledger::{
     audit::{AuditHead, AuditRow},
     codec,
@@ -17,6 +19,7 @@ use quorla_ledger::{
     },
     memory::MemoryTables,
     record::{JobRecord, MetaRecord, Stored},
+    reply::Reply,
     step::StepList,
     tables::{self, Table},
     units::{Bytes, Millis},
@@ -24,6 +27,10 @@ use quorla_ledger::{
 
 use super::Task;
 
+/// Jobs in one command. One fewer than the ledger's limit, so that the reply shows whether that limit has stopped the removal.
+pub(super) const COMMAND_JOBS_MAX: usize = EXPIRED_JOBS_MAX - 1;
+/// Jobs that one round removes, in several commands at once: one at a time would be slower than jobs can end.
+pub(super) const ROUND_JOBS_MAX: usize = 16 * COMMAND_JOBS_MAX;
 /// This many jobs beyond the limit end a pause of retention. Otherwise a busy cluster builds up a backlog whose removal slows
 /// down other requests.
 pub(super) const SURPLUS_JOBS_MAX: u64 = 10 * EXPIRED_JOBS_MAX as u64;
@@ -32,10 +39,13 @@ pub(super) const SURPLUS_REQUESTS_MAX: u64 = 4 * EXPIRED_RECORDS_MAX as u64;
 /// The same for limits in bytes: several hundred small jobs.
 pub(super) const SURPLUS_BYTES_MAX: Bytes = Bytes(256 << 10);
 
+/// Receives the key and the value of each record of a scan.
+pub type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
+
 /// Stored records, oldest first.
 pub trait History: Records {
-    /// The first records of a table in key order, at most `max`.
-    fn oldest(&self, table: Table, max: usize) -> Vec<(Vec<u8>, Vec<u8>)>;
+    /// Visits the records of a table in key order, until told to stop.
+    fn scan_oldest(&self, table: Table, visit: Visit<'_>);
 }
 
 /// What is kept. Requests have no setting: their window is the clients' promise, and apply's (R10).
@@ -93,21 +103,17 @@ impl Retention {
     }
 
     /// Ended jobs to remove, oldest end first.
-    pub(super) fn jobs(&self, meta: &MetaRecord, history: &dyn History, now: Millis, max: usize) -> Vec<JobId> {
+    pub(super) fn jobs(&self, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<JobId> {
         let Surplus { jobs: mut surplus, job_bytes: Bytes(mut surplus_bytes), .. } = self.surplus(meta);
-        let mut jobs = Vec::new();
-        for (key, _) in history.oldest(Table::EndedAt, max) {
-            let Some((at, job)) = tables::job_of_ended_at(&key) else { break };
-            if surplus == 0 && surplus_bytes == 0 && at.after(self.jobs_age_max) >= now {
-                break;
-            }
+        select(history, Table::EndedAt, ROUND_JOBS_MAX, |key, _| {
+            let (at, job) = tables::job_of_ended_at(key)?;
+            let is_due = surplus > 0 || surplus_bytes > 0 || at.after(self.jobs_age_max) < now;
             surplus = surplus.saturating_sub(1);
             if surplus_bytes > 0 {
                 surplus_bytes = surplus_bytes.saturating_sub(kept_bytes(history, job));
             }
-            jobs.push(job);
-        }
-        jobs
+            is_due.then_some(job)
+        })
     }
 
     /// The ended array to go on removing, oldest end first. It goes as a whole, and with it all its tasks; one whose items
@@ -116,9 +122,8 @@ impl Retention {
         let surplus = meta.ended_arrays > self.arrays_max
             || meta.ended_tasks > self.tasks_max
             || meta.ended_array_bytes > self.arrays_bytes_max;
-        let oldest = history.oldest(Table::ArrayEndedAt, 1);
-        let due = oldest.first().and_then(|(key, _)| tables::array_of_ended_at(key));
-        due.filter(|(at, _)| surplus || at.after(self.jobs_age_max) < now).map(|(_, array)| array)
+        let (at, array) = select(history, Table::ArrayEndedAt, 1, |key, _| tables::array_of_ended_at(key)).pop()?;
+        (surplus || at.after(self.jobs_age_max) < now).then_some(array)
     }
 
     /// Requests to forget, oldest first. Their number is a multiple of [`EXPIRED_RECORDS_MAX`], unless no more are due;
@@ -127,47 +132,36 @@ impl Retention {
         let mut surplus = self.surplus(meta).requests;
         let counted = usize::try_from(surplus.min(SURPLUS_REQUESTS_MAX)).expect("a small bound");
         let max = (counted / EXPIRED_RECORDS_MAX + 1) * EXPIRED_RECORDS_MAX;
-        let mut requests = Vec::new();
-        for (key, _) in history.oldest(Table::Requests, max) {
-            let Some(request) = tables::request_of(&key) else { break };
-            if surplus == 0 && Millis(request.time_ms()).after(DEDUP_WINDOW) >= now {
-                break;
-            }
+        select(history, Table::Requests, max, |key, _| {
+            let request = tables::request_of(key)?;
+            let is_due = surplus > 0 || Millis(request.time_ms()).after(DEDUP_WINDOW) < now;
             surplus = surplus.saturating_sub(1);
-            requests.push(request);
-        }
-        requests
+            is_due.then_some(request)
+        })
     }
 
     /// Pages of events to remove, oldest first.
-    pub(super) fn event_pages(&self, meta: &MetaRecord, history: &dyn History, now: Millis, max: usize) -> Vec<u64> {
+    pub(super) fn event_pages(&self, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<u64> {
         let mut surplus_bytes = self.surplus(meta).event_bytes.0;
-        let mut pages = Vec::new();
-        for (_, value) in history.oldest(Table::Events, max) {
-            let Some(Stored::V1(page)) = codec::decode::<Stored<EventPage>>(&value) else { break };
-            if surplus_bytes == 0 && page.at.after(self.events_age_max) >= now {
-                break;
-            }
-            surplus_bytes = surplus_bytes.saturating_sub(u64::try_from(value.len()).expect("a length fits 64 bits"));
-            pages.push(page.first);
-        }
-        pages
+        select(history, Table::Events, EXPIRED_RECORDS_MAX, |_, value| {
+            let Stored::V1(page) = codec::decode::<Stored<EventPage>>(value)?;
+            let is_due = surplus_bytes > 0 || page.at.after(self.events_age_max) < now;
+            surplus_bytes = surplus_bytes.saturating_sub(Bytes::of(value).0);
+            is_due.then_some(page.first)
+        })
     }
 
     /// The sequence of the last row of the audit log to remove.
-    pub(super) fn audit_rows(&self, history: &dyn History, now: Millis, max: usize) -> Option<u64> {
+    pub(super) fn audit_rows(&self, history: &dyn History, now: Millis) -> Option<u64> {
         let Stored::V1(head) = codec::decode::<Stored<AuditHead>>(&history.read(&tables::AUDIT_HEAD)?)?;
         let mut surplus_bytes = head.bytes.0.saturating_sub(self.audit_bytes_max.0);
-        let mut last = None;
-        for (_, value) in history.oldest(Table::Audit, max) {
-            let Some(Stored::V1(row)) = codec::decode::<Stored<AuditRow>>(&value) else { break };
-            if surplus_bytes == 0 && Millis(row.at_ms).after(self.audit_age_max) >= now {
-                break;
-            }
-            surplus_bytes = surplus_bytes.saturating_sub(u64::try_from(value.len()).expect("a length fits 64 bits"));
-            last = Some(row.sequence);
-        }
-        last
+        let mut rows = select(history, Table::Audit, EXPIRED_RECORDS_MAX, |_, value| {
+            let Stored::V1(row) = codec::decode::<Stored<AuditRow>>(value)?;
+            let is_due = surplus_bytes > 0 || Millis(row.at_ms).after(self.audit_age_max) < now;
+            surplus_bytes = surplus_bytes.saturating_sub(Bytes::of(value).0);
+            is_due.then_some(row.sequence)
+        });
+        rows.pop()
     }
 
     const fn surplus(&self, meta: &MetaRecord) -> Surplus {
@@ -188,25 +182,48 @@ struct Surplus {
     event_bytes: Bytes,
 }
 
-/// Whether these commands remove all that is due of their kind, so that retention can pause.
+/// Whether these commands name all that is due of their kind, so that retention can pause.
 ///
-/// A busy cluster always has a few more requests and events to remove. Without a pause, retention would read the tables
+/// A busy cluster always has a few more jobs, requests and events to remove. Without a pause, retention would read the tables
 /// after every commit. Each read makes the leader write its collected changes, so it could never write them in large batches.
 pub(super) const fn catches_up(commands: &[Command]) -> bool {
     match commands.last() {
         None => true,
+        Some(Command::ExpireJobs { jobs }) => jobs.len() < COMMAND_JOBS_MAX,
         Some(Command::ExpireRequests { requests }) => requests.len() < EXPIRED_RECORDS_MAX,
         Some(Command::ExpireEvents { pages }) => pages.len() < EXPIRED_RECORDS_MAX,
-        // Other kinds pause only after a scan finds nothing: an array, or a job with steps, may need several commands.
+        // Other kinds pause only after a scan finds nothing: an array may need several commands.
         Some(_) => false,
     }
 }
 
+/// Whether this reply to `ExpireJobs` shows that all its jobs are gone. Steps, keys and notifications also count toward the
+/// ledger's limit for one command, so a command that has reached it may have left some.
+pub(super) const fn removed_all_jobs(reply: Option<&Reply>) -> bool {
+    matches!(reply, Some(Reply::Expired { records }) if (*records as usize) < EXPIRED_JOBS_MAX)
+}
+
+/// Maps the oldest records of a table with `pick`. Stops at the first `None`, or after `max` records (at least 1).
+fn select<T>(
+    history: &dyn History,
+    table: Table,
+    max: usize,
+    mut pick: impl FnMut(&[u8], &[u8]) -> Option<T>,
+) -> Vec<T> {
+    let mut selected = Vec::new();
+    history.scan_oldest(table, &mut |key, value| {
+        let Some(picked) = pick(key, value) else { return ControlFlow::Break(()) };
+        selected.push(picked);
+        if selected.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    });
+    selected
+}
+
 /// Deliveries to webhooks to forget, oldest first (R32).
-pub(super) fn deliveries(history: &dyn History, now: Millis, max: usize) -> Vec<(Millis, [u8; 16])> {
-    let oldest = history.oldest(Table::DeliveredAt, max);
-    let deliveries = oldest.iter().map_while(|(key, _)| tables::delivery_of(key));
-    deliveries.take_while(|(at, _)| at.after(DELIVERY_WINDOW) < now).collect()
+pub(super) fn deliveries(history: &dyn History, now: Millis) -> Vec<(Millis, [u8; 16])> {
+    select(history, Table::DeliveredAt, EXPIRED_RECORDS_MAX, |key, _| {
+        tables::delivery_of(key).filter(|(at, _)| at.after(DELIVERY_WINDOW) < now)
+    })
 }
 
 /// What removing an ended job takes off the ledger's count: its record as stored, and what it says of the rest.
@@ -216,17 +233,12 @@ fn kept_bytes(history: &dyn History, job: JobId) -> u64 {
     let steps = record.as_ref().and_then(|record| history.read(&tables::step_list(record.extras.as_ref()?.list?)));
     let steps = steps.and_then(|bytes| codec::decode::<Stored<StepList>>(&bytes));
     let beside = record.map_or(0, |record| record.kept_bytes.0) + steps.map_or(0, |Stored::V1(list)| list.bytes.0);
-    beside + u64::try_from(bytes.len()).expect("a length fits 64 bits")
+    beside + Bytes::of(&bytes).0
 }
 
 impl History for MemoryTables {
-    fn oldest(&self, table: Table, max: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let mut oldest = Vec::new();
-        self.scan(&table.prefix(), &mut |key, value| {
-            if oldest.len() < max {
-                oldest.push((key.to_vec(), value.to_vec()));
-            }
-        });
-        oldest
+    fn scan_oldest(&self, table: Table, visit: Visit<'_>) {
+        let mut continues = true;
+        self.scan(&table.prefix(), &mut |key, value| continues = continues && visit(key, value).is_continue());
     }
 }

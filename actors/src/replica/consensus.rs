@@ -28,7 +28,7 @@ use tokio::{sync::watch, task::JoinSet};
 use super::{Leader, Leadership, Replica, Unanswered};
 use crate::{
     membership::{Change, Drawbacks, Group, Members, wants_storage},
-    planning::retention::History,
+    planning::retention::{History, Visit},
 };
 
 /// Pause before a new leader repeats its first read, if that got no answer.
@@ -167,10 +167,11 @@ fn with_nodes(mut members: Members, ledger: &Ledger) -> Members {
 }
 
 impl History for View {
-    fn oldest(&self, table: Table, max: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
+    fn scan_oldest(&self, table: Table, visit: Visit<'_>) {
         // Retention looks again; what is broken shows where it is needed.
-        let oldest = self.first_records(table, max);
-        oldest.inspect_err(|error| tracing::warn!(%error, "read the oldest records")).unwrap_or_default()
+        if let Err(error) = self.scan_table(table, visit) {
+            tracing::warn!(%error, "read the oldest records");
+        }
     }
 }
 

@@ -14,9 +14,6 @@ use super::recent::Recent;
 use super::walk::{self, Span};
 use crate::keys;
 
-/// A key and its value.
-type Record = (Vec<u8>, Vec<u8>);
-
 /// A failed read of the state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("read the state: {reason}")]
@@ -51,6 +48,8 @@ struct Last {
     changes: Recent,
     /// Entries since the last look.
     unseen: u8,
+    /// Whether the last view came after more than [`UNSEEN_MAX`] entries without one.
+    is_isolated_view: bool,
 }
 
 impl Newest {
@@ -65,17 +64,23 @@ impl Newest {
         Ok(view.insert(View { recent, ..made }).clone())
     }
 
-    /// Whether a view was requested during the last [`UNSEEN_MAX`] entries. Also true for the first ones.
+    /// Whether views are requested every few entries (see [`UNSEEN_MAX`]). Also true for the first entries. A single view
+    /// after a longer gap, such as that of retention, does not count.
     pub(super) fn has_readers(&self) -> bool {
         let last = self.lock();
-        last.view.is_some() || last.unseen <= UNSEEN_MAX
+        last.unseen <= UNSEEN_MAX && (last.view.is_some() || !last.is_isolated_view)
     }
 
     /// Records the changes of a stored entry. Call it before its index is published.
     pub(super) fn outdate(&self, index: u64, changes: Changes) {
         let mut last = self.lock();
         let view = last.view.take();
-        last.unseen = if view.is_some() { 0 } else { last.unseen.saturating_add(1) };
+        if view.is_some() {
+            last.is_isolated_view = last.unseen > UNSEEN_MAX;
+            last.unseen = 0;
+        } else {
+            last.unseen = last.unseen.saturating_add(1);
+        }
         let former = match last.unseen > UNSEEN_MAX {
             true => std::mem::take(&mut last.changes),
             false => last.changes.push(index, changes),
@@ -189,20 +194,23 @@ impl View {
         Ok(())
     }
 
-    /// The first `max` records of a table, without stepping over all that were deleted before them. Records that were deleted
-    /// after this view was made may be missing.
+    /// Visits the records of a table in key order until told to stop, without stepping over all that were deleted before them.
+    /// Records that were deleted after this view was made may be missing.
     ///
     /// # Errors
     /// When the database can't be read.
-    pub fn first_records(&self, table: Table, max: usize) -> Result<Vec<Record>, ViewError> {
-        let (first_keys, mut oldest) = (&self.snapshot.database().first_keys, Vec::new());
+    pub fn scan_table(
+        &self,
+        table: Table,
+        mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), ViewError> {
+        let (first_keys, mut first) = (&self.snapshot.database().first_keys, None);
         self.scan_from(&table.prefix(), &first_keys.start(table), |key, value| {
-            oldest.push((key.to_vec(), value.to_vec()));
-            if oldest.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            first.get_or_insert_with(|| key.to_vec());
+            visit(key, value)
         })?;
-        let first = oldest.first().map_or_else(|| Span::of(&table.prefix()).end(), |(key, _)| key.clone());
-        first_keys.raise(table, self.applied_index, first);
-        Ok(oldest)
+        first_keys.raise(table, self.applied_index, first.unwrap_or_else(|| Span::of(&table.prefix()).end()));
+        Ok(())
     }
 
     fn unreadable(&self, error: &rocksdb::Error) -> ViewError {
@@ -246,4 +254,33 @@ impl Tables for View {
 fn give_up(error: &ViewError) -> ! {
     tracing::error!(%error, "the state can not be read, this process ends");
     std::process::abort()
+}
+
+#[cfg(test)]
+mod tests {
+    use quorla_ledger::defect::Defect;
+
+    use super::*;
+    use crate::keys::GroupId;
+    use crate::state_store::StateOptions;
+    use crate::state_store::database::open_current;
+
+    #[test]
+    fn only_views_that_follow_each_other_closely_count_as_readers() {
+        let root = tempfile::tempdir().unwrap();
+        let database =
+            Arc::new(open_current(&StateOptions::alone(root.path(), GroupId(0), Defect::default())).unwrap());
+        let newest = Newest::default();
+        let mut indexes = 1..;
+        // Each row: a view, this many entries, and how many of them see readers.
+        for (entries, with_readers) in [(20, 10), (10, 0), (9, 0), (3, 3), (20, 10), (20, 0)] {
+            newest.view(|| View::new(Arc::clone(&database))).unwrap();
+            let mut seen = 0;
+            for index in indexes.by_ref().take(entries) {
+                seen += usize::from(newest.has_readers());
+                newest.outdate(index, Changes::default());
+            }
+            assert_eq!(seen, with_readers, "before entry {}", indexes.start);
+        }
+    }
 }

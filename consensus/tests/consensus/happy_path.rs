@@ -55,7 +55,7 @@ async fn a_view_has_all_entries_that_were_applied_without_readers() {
             number += 1;
         }
         let view = cluster.node(0).consensus.read(ReadLevel::Linearizable).await.unwrap();
-        assert_eq!(view.first_records(Table::Nodes, usize::MAX).unwrap().len(), usize::try_from(number).unwrap());
+        assert_eq!(first_nodes(&view, usize::MAX).len(), usize::try_from(number).unwrap());
     }
     cluster.stop_all().await;
 }
@@ -107,26 +107,35 @@ async fn the_first_records_of_a_table_are_found_after_it_was_seen_empty() {
     let cluster = Cluster::of(1, fast()).await;
     let view = async || cluster.node(0).consensus.read(ReadLevel::Linearizable).await.unwrap();
     let empty = view().await;
-    assert_eq!(empty.first_records(Table::Nodes, 2).unwrap(), []);
+    assert!(first_nodes(&empty, 2).is_empty());
     for number in 0..3 {
         cluster.do_at(0, commands::register(number)).await;
     }
-    assert_eq!(empty.first_records(Table::Nodes, 2).unwrap(), [], "an old view hides nothing from a newer one");
+    assert!(first_nodes(&empty, 2).is_empty(), "an old view hides nothing from a newer one");
     for max in [2, 3] {
-        assert_eq!(view().await.first_records(Table::Nodes, max).unwrap().len(), max);
+        assert_eq!(first_nodes(&view().await, max).len(), max);
     }
     drop(empty);
     cluster.stop_all().await;
 }
 
+fn first_nodes(view: &View, max: usize) -> Vec<Vec<u8>> {
+    let mut keys = Vec::new();
+    view.scan_table(Table::Nodes, push_up_to(max, &mut keys)).unwrap();
+    keys
+}
+
+fn push_up_to(max: usize, keys: &mut Vec<Vec<u8>>) -> impl FnMut(&[u8], &[u8]) -> ControlFlow<()> {
+    move |key, _| {
+        keys.push(key.to_vec());
+        if keys.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    }
+}
+
 /// The first `max` keys that a scan visits.
 fn keys_between(view: &View, table: Table, bounds: [Option<&[u8]>; 2], is_reverse: bool, max: usize) -> Vec<Vec<u8>> {
     let mut keys = Vec::new();
-    let visit = |key: &[u8], _: &[u8]| {
-        keys.push(key.to_vec());
-        if keys.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-    };
-    view.scan_between(table, bounds[0], bounds[1], is_reverse, visit).unwrap();
+    view.scan_between(table, bounds[0], bounds[1], is_reverse, push_up_to(max, &mut keys)).unwrap();
     keys
 }
 
@@ -139,7 +148,7 @@ async fn no_scan_hides_records_from_a_later_one() {
         cluster.do_at(0, commands::register(number)).await;
     }
     let view = view().await;
-    let all: Vec<_> = view.first_records(Table::Nodes, 9).unwrap().into_iter().map(|(key, _)| key).collect();
+    let all = first_nodes(&view, 9);
     let middle = Some(all[1].as_slice());
     for (bounds, is_reverse, max, expected) in [
         ([None, None], true, 1, &[2][..]),

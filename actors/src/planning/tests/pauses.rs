@@ -1,13 +1,19 @@
-//! Retention of requests and events pauses once it has caught up, and only then.
+//! Retention of jobs, requests and events pauses once it has caught up, and only then.
+
+use std::cell::Cell;
 
 use quorla_ledger::{
-    Command,
-    limits::{DEDUP_RECORDS_MAX, EXPIRED_RECORDS_MAX},
+    Command, Records,
+    limits::{DEDUP_RECORDS_MAX, EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX},
+    memory::MemoryTables,
     record::MetaRecord,
+    reply::{Refusal, Reply},
+    tables::Table,
     units::Bytes,
 };
 
 use super::{Planner, Retention, Task, World, tasks};
+use crate::planning::retention::{History, ROUND_JOBS_MAX, Visit};
 
 const FULL: usize = EXPIRED_RECORDS_MAX;
 
@@ -59,4 +65,61 @@ fn events_are_removed_without_a_pause_until_a_command_is_not_full() {
     world.submit(9_999_999, None);
     world.plan();
     assert!(!world.planner.retention_is_due(world.now));
+}
+
+fn with_ended_jobs(jobs_max: u64, jobs: usize) -> World {
+    let mut world = World::new(Retention { jobs_max, ..Retention::default() });
+    world.register();
+    for number in 1..=jobs {
+        let job = world.submit(number as u128, None);
+        world.end(job);
+    }
+    world
+}
+
+#[test]
+fn jobs_are_removed_without_a_pause_until_a_round_is_not_full() {
+    let mut world = with_ended_jobs(0, ROUND_JOBS_MAX + 100);
+    for (left, is_due) in [(100, true), (0, false)] {
+        let expiry = world.retain();
+        world.carry_out(expiry);
+        assert_eq!((world.ledger.meta().ended_jobs, world.planner.retention_is_due(world.now)), (left, is_due));
+    }
+}
+
+#[test]
+fn there_is_no_pause_after_a_command_that_may_have_left_jobs() {
+    let at_limit = Reply::Expired { records: EXPIRED_JOBS_MAX.try_into().unwrap() };
+    for reply in [None, Some(Reply::Refused(Refusal::ExpiryIsStale)), Some(at_limit)] {
+        let mut world = with_ended_jobs(0, 1);
+        let expiry = world.retain();
+        world.planner.settled(&expiry[0].ticket, reply.as_ref());
+        assert_eq!(world.retain(), expiry, "after {reply:?}");
+    }
+}
+
+/// Counts the records that scans visit.
+struct Counted<'t>(&'t MemoryTables, Cell<usize>);
+
+impl Records for Counted<'_> {
+    fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
+        self.0.read(key)
+    }
+}
+
+impl History for Counted<'_> {
+    fn scan_oldest(&self, table: Table, visit: Visit<'_>) {
+        self.0.scan_oldest(table, &mut |key, value| {
+            self.1.set(self.1.get() + 1);
+            visit(key, value)
+        });
+    }
+}
+
+#[test]
+fn a_scan_stops_at_the_first_record_that_stays() {
+    let mut world = with_ended_jobs(90, 100);
+    let counted = Counted(&world.tables, Cell::new(0));
+    world.planner.retain(world.ledger.meta(), &counted, world.now);
+    assert_eq!(counted.1.get(), 13, "ten jobs to remove, and one job, request and page of events that stay");
 }

@@ -48,8 +48,6 @@ struct Last {
     changes: Recent,
     /// Entries since the last look.
     unseen: u8,
-    /// Whether the last view came after more than [`UNSEEN_MAX`] entries without one.
-    is_isolated_view: bool,
 }
 
 impl Newest {
@@ -64,23 +62,17 @@ impl Newest {
         Ok(view.insert(View { recent, ..made }).clone())
     }
 
-    /// Whether views are requested every few entries (see [`UNSEEN_MAX`]). Also true for the first entries. A single view
-    /// after a longer gap, such as that of retention, does not count.
+    /// Whether a view was requested during the last [`UNSEEN_MAX`] entries. Also true for the first ones.
     pub(super) fn has_readers(&self) -> bool {
         let last = self.lock();
-        last.unseen <= UNSEEN_MAX && (last.view.is_some() || !last.is_isolated_view)
+        last.view.is_some() || last.unseen <= UNSEEN_MAX
     }
 
     /// Records the changes of a stored entry. Call it before its index is published.
     pub(super) fn outdate(&self, index: u64, changes: Changes) {
         let mut last = self.lock();
         let view = last.view.take();
-        if view.is_some() {
-            last.is_isolated_view = last.unseen > UNSEEN_MAX;
-            last.unseen = 0;
-        } else {
-            last.unseen = last.unseen.saturating_add(1);
-        }
+        last.unseen = if view.is_some() { 0 } else { last.unseen.saturating_add(1) };
         let former = match last.unseen > UNSEEN_MAX {
             true => std::mem::take(&mut last.changes),
             false => last.changes.push(index, changes),
@@ -254,33 +246,4 @@ impl Tables for View {
 fn give_up(error: &ViewError) -> ! {
     tracing::error!(%error, "the state can not be read, this process ends");
     std::process::abort()
-}
-
-#[cfg(test)]
-mod tests {
-    use quorla_ledger::defect::Defect;
-
-    use super::*;
-    use crate::keys::GroupId;
-    use crate::state_store::StateOptions;
-    use crate::state_store::database::open_current;
-
-    #[test]
-    fn only_views_that_follow_each_other_closely_count_as_readers() {
-        let root = tempfile::tempdir().unwrap();
-        let database =
-            Arc::new(open_current(&StateOptions::alone(root.path(), GroupId(0), Defect::default())).unwrap());
-        let newest = Newest::default();
-        let mut indexes = 1..;
-        // Each row: a view, this many entries, and how many of them see readers.
-        for (entries, with_readers) in [(20, 10), (10, 0), (9, 0), (3, 3), (20, 10), (20, 0)] {
-            newest.view(|| View::new(Arc::clone(&database))).unwrap();
-            let mut seen = 0;
-            for index in indexes.by_ref().take(entries) {
-                seen += usize::from(newest.has_readers());
-                newest.outdate(index, Changes::default());
-            }
-            assert_eq!(seen, with_readers, "before entry {}", indexes.start);
-        }
-    }
 }

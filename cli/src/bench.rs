@@ -24,7 +24,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use quorla_client::clock::Stopwatch;
 
-use crate::configured::assignment;
+use crate::configured::EveryNode;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::figures::Figures;
@@ -146,9 +146,8 @@ struct Place {
     /// Directory for the data and logs of the cluster [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
     data_dir: Option<PathBuf>,
-    /// Set one configuration key of every node: retention.jobs=1000
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
-    overrides: Vec<(String, String)>,
+    #[command(flatten)]
+    every_node: EveryNode,
 }
 
 #[derive(Debug, Args)]
@@ -269,7 +268,7 @@ impl BenchCommand {
         let voters = usize::from(self.place().nodes);
         let workers = if let Self::Idle(arguments) = self { usize::from(arguments.workers) } else { 0 };
         let mut overrides = if matches!(self, Self::Growth(_)) { growth::overrides() } else { Vec::new() };
-        overrides.extend_from_slice(&self.place().overrides);
+        overrides.extend_from_slice(&self.place().every_node.overrides);
         Settings {
             nodes: voters + workers,
             voters: Some(voters),

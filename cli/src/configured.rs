@@ -1,4 +1,4 @@
-//! The flags `--config` and `--set`, for commands that need the configuration of this machine's node.
+//! The flags `--config` and `--set`, for commands that need the configuration of this machine's node, or start nodes.
 
 use std::path::{Path, PathBuf};
 
@@ -16,9 +16,16 @@ pub(crate) struct Configured {
     /// Configuration file
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Set one configuration key, instead of the value in the file or environment: node.name=n2
+    /// Set a configuration key, instead of the value in the file or environment: node.name=n2; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
     overrides: Vec<(String, String)>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct EveryNode {
+    /// Set a configuration key of every node: retention.jobs=1000; repeatable
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
+    pub(crate) overrides: Vec<(String, String)>,
 }
 
 impl Configured {
@@ -46,7 +53,7 @@ impl Configured {
 }
 
 /// Reads `KEY=VALUE`.
-pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
+fn assignment(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("write it as key=value, for example retention.jobs=1000")?;
     Ok((key.to_owned(), value.to_owned()))
 }

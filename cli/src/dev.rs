@@ -6,7 +6,7 @@ use clap::Args;
 use quorla_client::{Profile, Token, TokenRole, TokenTerms, limits::VOTERS_MAX, profile};
 use tokio::signal::unix::{Signal, SignalKind};
 
-use crate::configured::assignment;
+use crate::configured::EveryNode;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::local::{Cluster, Control, ControlledNode, NODES_MAX, NodeEnd, NodeProcess, Ready, Settings, created_nodes};
@@ -39,9 +39,8 @@ pub(crate) struct Dev {
     /// Number of voters of a new cluster: 1, 3 or 5 [default: as many as the nodes allow]
     #[arg(long, value_parser = voters)]
     voters: Option<u8>,
-    /// Set one configuration key of every node: retention.jobs=1000
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
-    overrides: Vec<(String, String)>,
+    #[command(flatten)]
+    every_node: EveryNode,
     /// Log level or filter of the nodes
     #[arg(long, default_value = "info", value_name = "FILTER")]
     log_filter: String,
@@ -84,7 +83,7 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
         slots: arguments.slots,
         log_filter: arguments.log_filter.clone(),
         voters: arguments.voters.map(usize::from),
-        overrides: arguments.overrides.clone(),
+        overrides: arguments.every_node.overrides.clone(),
         ..Settings::default()
     };
     let Some(cluster) = Cluster::start_unless(settings, stop.asked()).await? else { return Ok(Exit::INTERRUPTED) };

@@ -16,7 +16,7 @@ use super::crew::Crew;
 use super::mark::{LABEL, call};
 use super::progress::Progress;
 use super::replicas;
-use crate::configured::assignment;
+use crate::configured::EveryNode;
 use crate::fault::Fault;
 use crate::figures::{Amount, Bound, Figures};
 use crate::local::{Cluster, Settings};
@@ -49,9 +49,8 @@ pub(crate) struct Workers {
     /// Directory for the cluster and the workers' logs [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
     data_dir: Option<PathBuf>,
-    /// Set one configuration key of every node: lease.ttl=3s
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
-    overrides: Vec<(String, String)>,
+    #[command(flatten)]
+    every_node: EveryNode,
 }
 
 impl Workers {
@@ -60,7 +59,7 @@ impl Workers {
             nodes: 3,
             directory: self.data_dir.clone(),
             log_filter: "warn".to_owned(),
-            overrides: self.overrides.clone(),
+            overrides: self.every_node.overrides.clone(),
             ..Settings::default()
         }
     }

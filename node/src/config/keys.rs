@@ -128,9 +128,11 @@ pub(super) fn is_section(name: &str) -> bool {
     sections().any(|section| section == name)
 }
 
-/// The known key that `path` was probably meant to be.
-pub(super) fn nearest(path: &str) -> Option<&'static str> {
-    nearest_of(path, KEYS.iter().map(|key| key.path))
+/// Suggestions for an unknown key: all keys with this name in any section, or else the most similar key.
+pub(super) fn nearest(path: &str) -> Vec<&'static str> {
+    let keys = KEYS.iter().map(|key| key.path);
+    let named: Vec<_> = keys.clone().filter(|key| key.split_once('.').is_some_and(|(_, name)| name == path)).collect();
+    if named.is_empty() { Vec::from_iter(nearest_of(path, keys)) } else { named }
 }
 
 /// The known section that `name` was probably meant to be.

@@ -79,7 +79,8 @@ fn set_counted(path: &str, amount: Option<i64>, origin: Origin, draft: &mut Draf
 }
 
 fn unknown_key(path: &str, origin: &Origin, problems: &mut Problems) {
-    let hint = nearest(path).map(|key| format!("; did you mean {key}?")).unwrap_or_default();
+    let keys = nearest(path);
+    let hint = if keys.is_empty() { String::new() } else { format!("; did you mean {}?", keys.join(" or ")) };
     let message = format!("unknown key {path}{hint}");
     problems.add(ProblemCode::UnknownKey, origin, Some(path), message);
 }

@@ -58,6 +58,20 @@ fn unknown_key_is_refused_with_the_nearest_known_one() {
 }
 
 #[test]
+fn error_about_a_flag_says_how_to_correct_it() {
+    for (key, value, message) in [
+        ("jobs", "100", "unknown key jobs; did you mean retention.jobs?"),
+        ("name", "a", "unknown key name; did you mean node.name or cluster.name?"),
+        ("zzz", "1", "unknown key zzz"),
+        ("cluster.expect", "many", "cluster.expect must be a whole number from 1 to 7, not \"many\""),
+    ] {
+        let overrides = vec![(key.to_owned(), value.to_owned())];
+        let problems = Config::load(&Sources { overrides, ..Sources::default() }).unwrap_err();
+        assert_eq!(Vec::from_iter(problems.iter().map(|problem| &problem.message)), [message]);
+    }
+}
+
+#[test]
 fn unknown_section_is_refused_with_the_nearest_known_one() {
     let problems = parse("[nodes]\nname = \"a\"\n").unwrap_err();
     assert!(problems.to_string().contains("did you mean [node]?"), "{problems}");

@@ -13,8 +13,9 @@ use std::path::{Component, PathBuf};
 use std::time::Duration;
 
 use quorla_actors::sessions::SESSIONS_MAX;
-use quorla_client::{CountedResources, limits::COUNTED_RESOURCES_MAX};
-use quorla_ledger::limits::{Limit, NODE_SLOTS_MAX, VOTERS_MAX};
+use quorla_client::CountedResources;
+use quorla_client::limits::{COUNTED_RESOURCES_MAX, SLOTS_MAX};
+use quorla_ledger::limits::{Limit, VOTERS_MAX};
 
 use super::problem::{ProblemCode, Problems};
 use super::value::{self, Draft, Expected, Raw};
@@ -149,7 +150,7 @@ impl Reader<'_> {
         let resources = ResourcesConfig {
             cpu_milli: self.optional("resources.cpu", value::cpu_milli),
             memory_bytes: self.optional("resources.memory", value::memory_bytes),
-            slots: self.optional("resources.slots", value::count),
+            slots: self.optional_count("resources.slots", 0..=SLOTS_MAX),
             counted_resources: self.counted_resources(),
             cgroup: self.optional("resources.cgroup", cgroup),
             run_as: self.optional("resources.run_as", value::list),
@@ -160,9 +161,6 @@ impl Reader<'_> {
         self.check_range("resources.run_as", users.len(), 0..=RUN_AS_MAX);
         if users.iter().any(String::is_empty) {
             self.invalid("resources.run_as", "an empty text is no user".to_owned());
-        }
-        if let Some(slots) = resources.slots {
-            self.check_range("resources.slots", u64::from(slots), 0..=NODE_SLOTS_MAX);
         }
         resources
     }
@@ -255,7 +253,7 @@ impl Reader<'_> {
         found.unwrap_or_else(|| default().expect("every default has the form of its key"))
     }
 
-    fn optional<T>(&mut self, key: &'static str, read: impl Fn(&Raw) -> Result<T, Expected>) -> Option<T> {
+    fn optional<T, E: Display>(&mut self, key: &'static str, read: impl Fn(&Raw) -> Result<T, E>) -> Option<T> {
         let setting = self.draft.settings.get(key)?;
         match read(&setting.raw) {
             Ok(value) => Some(value),
@@ -275,9 +273,14 @@ impl Reader<'_> {
     }
 
     fn count(&mut self, key: &'static str, default: u32, range: RangeInclusive<u32>) -> u32 {
-        let count = self.optional(key, value::count).unwrap_or(default);
+        self.optional_count(key, range).unwrap_or(default)
+    }
+
+    fn optional_count(&mut self, key: &'static str, range: RangeInclusive<u32>) -> Option<u32> {
+        let expected = || format!("a whole number from {} to {}", range.start(), range.end());
+        let count = self.optional(key, |raw| value::count(raw).ok_or_else(expected))?;
         self.check_range(key, count, range);
-        count
+        Some(count)
     }
 
     fn bytes(&mut self, key: &'static str, default: &str, range: RangeInclusive<u64>) -> u64 {

@@ -68,12 +68,12 @@ pub(super) fn path(raw: &Raw) -> Result<String, Expected> {
     Ok(path)
 }
 
-pub(super) fn count(raw: &Raw) -> Result<u32, Expected> {
-    const EXPECTED: Expected = "a whole number from 0 to 4294967295";
+/// `None` unless the value is a `u32`. The caller says what was expected, because it knows the key's range.
+pub(super) fn count(raw: &Raw) -> Option<u32> {
     match raw {
-        Raw::Integer(number) => u32::try_from(*number).map_err(|_| EXPECTED),
-        Raw::Text(text) => text.trim().parse().map_err(|_| EXPECTED),
-        _ => Err(EXPECTED),
+        Raw::Integer(number) => u32::try_from(*number).ok(),
+        Raw::Text(text) => text.trim().parse().ok(),
+        _ => None,
     }
 }
 

@@ -36,8 +36,8 @@ pub use queues::PauseTerms;
 pub use terminals::{Typist, Watcher};
 pub use tokens::{TokenOptions, TokenTerms};
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorla_api::limits::RETRY_MS_MAX;
@@ -47,6 +47,7 @@ use crate::clock::{Stopwatch, wall_ms};
 use crate::connection::{Connection, Dialer};
 use crate::error::Error;
 use crate::identity::Identity;
+use crate::job_ids::JobIds;
 use crate::keeper::Keeper;
 use crate::options::Options;
 use crate::retry::{RetryRules, Route, Step, Tries, TryOutcome};
@@ -79,6 +80,7 @@ struct Inner {
     identity: Arc<Identity>,
     options: Options,
     applied_index: AtomicU64,
+    job_ids: Mutex<JobIds>,
 }
 
 impl Client {
@@ -95,7 +97,8 @@ impl Client {
         let rules = RetryRules { give_up_after_ms: options.connect_timeout_ms, ..options.rules };
         // The files of a node are its own to renew.
         let keeps = options.keeps_certificate && !matches!(options.entry, Entry::Member(_));
-        let inner = Arc::new(Inner { keeper, identity, options, applied_index: AtomicU64::new(0) });
+        let inner =
+            Arc::new(Inner { keeper, identity, options, applied_index: AtomicU64::new(0), job_ids: Mutex::default() });
         let mut client = Self { inner, read, certificate: None };
         client.first_connection(rules).await?;
         client.certificate = keeps.then(|| Arc::new(CertificateKeeper::start(&client)));
@@ -138,17 +141,20 @@ impl Client {
     /// A fresh job id, by the server's clock.
     #[must_use]
     pub fn draw_job_id(&self) -> JobId {
-        JobId::from_parts(self.server_ms(), rand::random())
+        self.job_id_at(self.server_ms())
     }
 
-    /// So many fresh job ids that rise, so that jobs submitted together are listed in their order. All bear the same time:
-    /// only their random parts are sorted, which are as far apart as ever.
+    /// New job ids with the same time, in rising order, so that jobs submitted together are listed in their order.
     #[must_use]
     pub fn draw_job_ids(&self, count: usize) -> Vec<JobId> {
         let now_ms = self.server_ms();
-        let mut ids: Vec<JobId> = (0..count).map(|_| JobId::from_parts(now_ms, rand::random())).collect();
+        let mut ids: Vec<JobId> = (0..count).map(|_| self.job_id_at(now_ms)).collect();
         ids.sort_unstable_by_key(|id| id.as_u128());
         ids
+    }
+
+    fn job_id_at(&self, time_ms: u64) -> JobId {
+        self.inner.job_ids.lock().unwrap_or_else(PoisonError::into_inner).draw(time_ms)
     }
 
     /// A fresh id of an array, by the server's clock.

@@ -32,6 +32,8 @@ pub mod datagrams;
 mod error;
 pub mod find;
 mod identity;
+#[doc(hidden)]
+pub mod job_ids;
 mod keeper;
 mod options;
 mod pinned;

@@ -177,7 +177,8 @@ impl Front {
         RequestId::from_parts(self.time_ms(), rand::random())
     }
 
-    fn time_ms(&self) -> u64 {
+    /// The time for new ids, in milliseconds since 1970.
+    pub(crate) fn time_ms(&self) -> u64 {
         self.shared.behind.get().map_or(0, |behind| behind.time_ms())
     }
 }

@@ -1,8 +1,8 @@
 //! A second client of the same identity, for who has to stay with one node: what a worker says concerns the node that it is
 //! open at, and no other.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex};
 
 use super::{Client, Inner};
 use crate::connection::Dialer;
@@ -26,7 +26,8 @@ impl Client {
         let address = found.address.clone();
         keeper.addresses().settle(&address);
         options.addresses = vec![address.clone()];
-        let inner = Arc::new(Inner { keeper, identity, options, applied_index: AtomicU64::new(0) });
+        let inner =
+            Arc::new(Inner { keeper, identity, options, applied_index: AtomicU64::new(0), job_ids: Mutex::default() });
         Ok((Self { inner, read: self.read, certificate: None }, address))
     }
 }

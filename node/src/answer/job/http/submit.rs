@@ -8,6 +8,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, StreamExt as _, stream};
+use quorla_client::job_ids::JobIds;
 use quorla_client::{ErrorBody, ErrorCode, JobRequest, ReadJobError, Reply, Request, Submit, Submitted, text};
 use serde_json::json;
 
@@ -108,7 +109,10 @@ pub(super) async fn submit(asked: Asked, (Key(key), jobs): (Key, Jobs)) -> Answe
 /// Under an id that is drawn here. The key of the header is for a job that has none of its own.
 pub(crate) async fn submit_one(asked: &Asked, key: Option<String>, mut job: JobRequest) -> Answer<Submitted> {
     job.idempotency_key = job.idempotency_key.or(key);
-    let submit = Submit { job_id: asked.front().draw_job(), job };
+    send(asked, Submit { job_id: asked.front().draw_job(), job }).await
+}
+
+async fn send(asked: &Asked, submit: Submit) -> Answer<Submitted> {
     Ok(ask!(asked, Request::Submit(Box::new(submit)), Reply::Submitted))
 }
 
@@ -116,11 +120,13 @@ async fn submit_lines(asked: Asked, body: Body) -> Answer<Live> {
     let mut lines = Box::pin(lines(body, asked.body_bytes_max()));
     // Before the answer begins: a client may wait for a word before it sends anything.
     let first = lines.next().await.ok_or_else(|| Problem::invalid("submit jobs: there is no line"))??;
+    let mut job_ids = JobIds::default();
     let answers = stream::iter([Ok(first)]).chain(lines).map(move |read| {
         let asked = asked.clone();
+        let job_id = job_ids.draw(asked.front().time_ms());
         async move {
             let submitted = match read.and_then(|(before, text)| read_job(before, &text)) {
-                Ok(job) => submit_one(&asked, None, job).await,
+                Ok(job) => send(&asked, Submit { job_id, job }).await,
                 Err(problem) => Err(problem),
             };
             submitted.map_or_else(|problem| line(&problem), |submitted| line(&submitted))

@@ -128,7 +128,7 @@ pub(super) fn is_section(name: &str) -> bool {
     sections().any(|section| section == name)
 }
 
-/// Suggestions for an unknown key: all keys with this name in any section, or else the most similar key.
+/// Suggestions for an unknown key: the most similar key or, if only the section is missing, all keys with this name.
 pub(super) fn nearest(path: &str) -> Vec<&'static str> {
     let keys = KEYS.iter().map(|key| key.path);
     let named: Vec<_> = keys.clone().filter(|key| key.split_once('.').is_some_and(|(_, name)| name == path)).collect();

@@ -97,12 +97,15 @@ impl Client {
         let rules = RetryRules { give_up_after_ms: options.connect_timeout_ms, ..options.rules };
         // The files of a node are its own to renew.
         let keeps = options.keeps_certificate && !matches!(options.entry, Entry::Member(_));
-        let inner =
-            Arc::new(Inner { keeper, identity, options, applied_index: AtomicU64::new(0), job_ids: Mutex::default() });
-        let mut client = Self { inner, read, certificate: None };
+        let mut client = Self::new(keeper, identity, options, read);
         client.first_connection(rules).await?;
         client.certificate = keeps.then(|| Arc::new(CertificateKeeper::start(&client)));
         Ok(client)
+    }
+
+    fn new(keeper: Keeper, identity: Arc<Identity>, options: Options, read: ReadLevel) -> Self {
+        let inner = Inner { keeper, identity, options, applied_index: AtomicU64::new(0), job_ids: Mutex::default() };
+        Self { inner: Arc::new(inner), read, certificate: None }
     }
 
     /// The same client, whose reads are as fresh as this.

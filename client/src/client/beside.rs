@@ -1,10 +1,9 @@
 //! A second client of the same identity, for who has to stay with one node: what a worker says concerns the node that it is
 //! open at, and no other.
 
-use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
-use super::{Client, Inner};
+use super::Client;
 use crate::connection::Dialer;
 use crate::error::Error;
 use crate::keeper::Keeper;
@@ -26,8 +25,6 @@ impl Client {
         let address = found.address.clone();
         keeper.addresses().settle(&address);
         options.addresses = vec![address.clone()];
-        let inner =
-            Arc::new(Inner { keeper, identity, options, applied_index: AtomicU64::new(0), job_ids: Mutex::default() });
-        Ok((Self { inner, read: self.read, certificate: None }, address))
+        Ok((Self::new(keeper, identity, options, self.read), address))
     }
 }

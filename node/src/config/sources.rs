@@ -106,6 +106,10 @@ impl SourceFile<'_> {
     ) {
         let name = section.get_ref().as_ref();
         let origin = self.origin(section.span());
+        if !is_section(name) && content.get_ref().as_table().is_none() {
+            // A key above the first section.
+            return unknown_key(name, &origin, problems);
+        }
         if !is_section(name) {
             let nearest = nearest_section(name);
             let hint = nearest.map(|known| format!("; did you mean [{known}]?")).unwrap_or_default();

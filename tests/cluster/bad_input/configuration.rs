@@ -5,7 +5,7 @@ use tokio::process::Command;
 
 use super::said::Said;
 
-const WRONG: &str = r#"
+const WRONG: &str = r#"bind = "0.0.0.0:0"
 [node]
 nmae = "n1"
 data_dir = 5
@@ -19,7 +19,8 @@ idle_timeout = "10s"
 "#;
 
 /// Where, which key, which code, which words.
-const PROBLEMS: [(&str, &str, &str); 5] = [
+const PROBLEMS: [(&str, &str, &str); 6] = [
+    (":1", "config_unknown_key", "unknown key bind; did you mean node.bind or http.bind?"),
     (":3", "config_unknown_key", "unknown key node.nmae; did you mean node.name?"),
     (":10", "config_unknown_key", "unknown section [transprot]; did you mean [transport]?"),
     (":4", "config_invalid_value", "node.data_dir must be a string, not 5"),
@@ -48,7 +49,7 @@ async fn every_problem_of_a_configuration_is_told_at_once() {
             said.refused(2, "config_invalid", &[&format!("{file}{place}"), code, words]);
         }
     }
-    validated.refused(2, "config_invalid", &["it has 5 problems"]);
+    validated.refused(2, "config_invalid", &["it has 6 problems"]);
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1, "nothing was made");
 }
 

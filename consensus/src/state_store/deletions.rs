@@ -7,9 +7,9 @@ use std::ops::ControlFlow;
 
 use quorla_ledger::Change;
 use quorla_ledger::tables::Table;
-use rocksdb::{DB, Direction, Error, ErrorKind, WriteBatch};
+use rocksdb::{DB, Error, WriteBatch};
 
-use super::walk::{Span, walk};
+use super::walk::{Span, try_walk};
 use crate::keys::{self, GroupId};
 
 /// Ranges hardly fill a write buffer, and the first read after a new one sorts them all. This many cause a flush.
@@ -50,10 +50,9 @@ fn range_end(rocks: &DB, group: GroupId, deleted: &[&[u8]]) -> Result<Option<usi
     let mut end = deleted.len() - 1;
     let span = Span::of(&[]).from(deleted[0]).below(Some(deleted[end]));
     let mut options = span.options(group).expect("the keys are sorted, and differ");
-    options.set_max_skippable_internal_keys(SKIPPED_KEYS_MAX);
     options.fill_cache(false);
     let mut next = 0;
-    let walked = walk(rocks.raw_iterator_opt(options), Direction::Forward, |stored, _| {
+    let is_checked = try_walk(rocks, options, SKIPPED_KEYS_MAX, |stored, _| {
         while deleted[next] != stored {
             if deleted[next] > stored {
                 end = next - 1;
@@ -63,12 +62,8 @@ fn range_end(rocks: &DB, group: GroupId, deleted: &[&[u8]]) -> Result<Option<usi
         }
         next += 1;
         ControlFlow::Continue(())
-    });
-    match walked {
-        Ok(()) => Ok((end >= RANGE_KEYS_MIN).then_some(end)),
-        Err(error) if error.kind() == ErrorKind::Incomplete => Ok(None),
-        Err(error) => Err(error),
-    }
+    })?;
+    Ok((is_checked && end >= RANGE_KEYS_MIN).then_some(end))
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 mod apply;
 mod checksums;
+mod compaction;
 mod content_hash;
 mod database;
 mod deletions;

@@ -11,6 +11,7 @@ use quorla_ledger::{Change, Changes};
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
+use super::compaction::CompactionTrigger;
 use super::deletions::{RANGES_PER_FLUSH, delete_ranges};
 use super::first_keys::FirstKeys;
 use super::{StateError, StateOptions};
@@ -33,10 +34,6 @@ const FILES_BY_TABLE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPre
 /// RocksDB writes a file again after moving it to the last level, to drop old versions. This delays that by an hour: on a busy
 /// cluster, retention has deleted most of its records by then.
 const LAST_LEVEL_DELAY: &str = "bottommost_file_compaction_delay=3600";
-/// Every flush touches all tables, so the whole first level is written again after this many flushes.
-const FLUSHES_PER_COMPACTION: i32 = 8;
-/// About the compressed size of those flushes.
-const FIRST_LEVEL_BYTES: u64 = 32 << 20;
 /// Twice RocksDB's default, which halves the memory for the indexes of files.
 const BLOCK_BYTES: usize = 8 << 10;
 /// File size in the first level; it doubles with each further level.
@@ -81,6 +78,7 @@ pub(crate) struct StateDb {
     fatal: FatalSignal,
     doomed: AtomicBool,
     pub(super) first_keys: FirstKeys,
+    compaction: CompactionTrigger,
 }
 
 impl StateDb {
@@ -164,6 +162,11 @@ impl StateDb {
 
     pub(crate) fn flush(&self) -> Result<(), StateError> {
         self.rocks().flush().map_err(StateError::rocks("flush", &self.path))
+    }
+
+    /// Fits the frequency of compactions to the current size of the state. Blocks.
+    pub(super) fn adjust_compaction(&self) {
+        self.compaction.adjust(self.rocks());
     }
 
     /// A read failed: this node can't go on (R22). Returns what RocksDB said.
@@ -263,7 +266,8 @@ pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<Stat
     if options.was_started && is_there(&path)? && !is_there(&path.join(CURRENT))? {
         return Err(StateError::Incomplete { path, missing: CURRENT });
     }
-    let rocks = DB::open(&rocks_options(options), &path).map_err(StateError::rocks("open", &path))?;
+    let compaction = CompactionTrigger::choose(&path);
+    let rocks = DB::open(&rocks_options(options, &compaction), &path).map_err(StateError::rocks("open", &path))?;
     let fatal = options.fatal.clone();
     Ok(StateDb {
         rocks: Some(rocks),
@@ -275,19 +279,17 @@ pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<Stat
         fatal,
         doomed: AtomicBool::new(false),
         first_keys: FirstKeys::default(),
+        compaction,
     })
 }
 
-fn rocks_options(state: &StateOptions) -> Options {
+fn rocks_options(state: &StateOptions, compaction: &CompactionTrigger) -> Options {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_cache(&state.block_cache);
     blocks.set_block_size(BLOCK_BYTES);
     blocks.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
-    let options = Options::default()
-        .get_options_from_string([INSERT_HINTS, FILES_BY_TABLE, LAST_LEVEL_DELAY, RANGES_PER_FLUSH].join(";"));
-    let mut options = options.expect("RocksDB knows these options");
-    options.set_level_zero_file_num_compaction_trigger(FLUSHES_PER_COMPACTION);
-    options.set_max_bytes_for_level_base(FIRST_LEVEL_BYTES);
+    let text = [INSERT_HINTS, FILES_BY_TABLE, LAST_LEVEL_DELAY, RANGES_PER_FLUSH, &compaction.options_text()].join(";");
+    let mut options = Options::default().get_options_from_string(text).expect("RocksDB knows these options");
     options.set_target_file_size_base(FILE_BYTES);
     options.set_target_file_size_multiplier(2);
     options.create_if_missing(true);

@@ -232,6 +232,8 @@ impl Shelf {
             failpoints::check("snapshot.built", &self.directory).map_err(StateError::io("build", &unfinished))?;
             let snapshot = self.finish(number, &unfinished, manifest)?;
             self.put(&snapshot);
+            // Snapshots are frequent enough to follow the size of the state.
+            database.adjust_compaction();
             Ok(snapshot)
         });
         if built.is_err() {

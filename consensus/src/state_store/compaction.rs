@@ -1,0 +1,147 @@
+//! Decides how many flushed files trigger a compaction of the state.
+//!
+//! A compaction rewrites much of what is stored near the new records, so a large state gains from fewer, larger compactions. In a
+//! small state, waiting would only keep deleted records on disk longer. The choice changes no record, so replicas may differ.
+
+use std::fs;
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use rocksdb::DB;
+
+/// About the compressed size of one flush.
+const FLUSH_BYTES: u64 = 4 << 20;
+const FLUSHES_MIN: u64 = 8;
+/// Each waiting file makes reads a little slower.
+const FLUSHES_MAX: u64 = 22;
+/// Above [`FLUSHES_MIN`], the waiting files may take up to a third of the state.
+const STATE_BYTES_PER_FLUSH: u64 = 3 * FLUSH_BYTES;
+/// RocksDB slows writes down when this many more files are waiting. With 8 flushes, that gives its default of 20.
+const SLOWDOWN_MARGIN: u64 = 12;
+/// The same for stopping writes; the default is 36.
+const STOP_MARGIN: u64 = 28;
+
+/// The number of flushes after which one database compacts.
+pub(super) struct CompactionTrigger {
+    flushes: AtomicU64,
+}
+
+impl CompactionTrigger {
+    /// Chooses the number for the database in this directory, which need not exist yet.
+    pub(super) fn choose(path: &Path) -> Self {
+        Self { flushes: AtomicU64::new(draw_flushes(path)) }
+    }
+
+    /// The options to open the database with, in RocksDB's text form.
+    pub(super) fn options_text(&self) -> String {
+        options(self.flushes.load(Ordering::Relaxed)).map(|(name, value)| format!("{name}={value}")).join(";")
+    }
+
+    /// Chooses the number again, for the current size of an open database. Blocks. A failure costs only speed, and is logged.
+    pub(super) fn adjust(&self, rocks: &DB) {
+        let flushes = draw_flushes(rocks.path());
+        if self.flushes.swap(flushes, Ordering::Relaxed) == flushes {
+            return;
+        }
+        let options = options(flushes);
+        if let Err(error) = rocks.set_options(&options.each_ref().map(|(name, value)| (*name, value.as_str()))) {
+            tracing::warn!(%error, "RocksDB could not apply or save the state's new compaction options");
+        }
+    }
+}
+
+/// All replicas write the same records. With equal numbers they would compact at the same time, and slow every majority down.
+fn draw_flushes(path: &Path) -> u64 {
+    rand::random_range(flush_range(table_bytes(path)))
+}
+
+fn flush_range(state_bytes: u64) -> RangeInclusive<u64> {
+    let most = (state_bytes / STATE_BYTES_PER_FLUSH).clamp(FLUSHES_MIN, FLUSHES_MAX);
+    (most * 2 / 3).max(FLUSHES_MIN)..=most
+}
+
+/// The size of the table files in a directory. Files that can't be read count as empty: a compaction may just have deleted them.
+fn table_bytes(path: &Path) -> u64 {
+    let files = fs::read_dir(path).into_iter().flatten().flatten();
+    let tables = files.filter(|file| file.path().extension().is_some_and(|extension| extension == "sst"));
+    tables.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
+}
+
+fn options(flushes: u64) -> [(&'static str, String); 4] {
+    let numbers = [
+        ("level0_file_num_compaction_trigger", flushes),
+        // RocksDB also compacts as soon as the waiting files are larger than the first level may be.
+        ("max_bytes_for_level_base", flushes * FLUSH_BYTES),
+        ("level0_slowdown_writes_trigger", flushes + SLOWDOWN_MARGIN),
+        ("level0_stop_writes_trigger", flushes + STOP_MARGIN),
+    ];
+    numbers.map(|(name, number)| (name, number.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use quorla_ledger::Changes;
+    use quorla_ledger::defect::Defect;
+    use rocksdb::WaitForCompactOptions;
+
+    use super::*;
+    use crate::codec;
+    use crate::keys::GroupId;
+    use crate::state_store::database::{Applied, StateDb, open_current};
+    use crate::state_store::{Purpose, Shelf, StateOptions};
+
+    const GROUP: GroupId = GroupId(0);
+
+    fn open_in(root: &Path) -> StateDb {
+        open_current(&StateOptions::alone(root, GROUP, Defect::default())).unwrap()
+    }
+
+    /// Makes the state look that large, with a sparse file that RocksDB ignores.
+    fn set_size(database: &StateDb, bytes: u64) {
+        fs::File::create(database.path().join("sparse.sst")).unwrap().set_len(bytes).unwrap();
+    }
+
+    /// Flushes that many files, and returns how many are still waiting when RocksDB has nothing left to do.
+    fn waiting_after(database: &StateDb, flushes: u8) -> u64 {
+        let applied: Applied = Applied::default();
+        let applied = codec::encode(&applied).unwrap();
+        for number in 0..flushes {
+            database.store(&Changes::from_iter([(b"a", Some([number]))]), &applied, false).unwrap();
+            database.flush().unwrap();
+        }
+        database.rocks().wait_for_compact(&WaitForCompactOptions::default()).unwrap();
+        database.rocks().property_int_value("rocksdb.num-files-at-level0").unwrap().unwrap()
+    }
+
+    #[test]
+    fn larger_states_wait_for_more_flushes_up_to_a_limit() {
+        for (mib, flushes) in [(0, 8..=8), (107, 8..=8), (108, 8..=9), (180, 10..=15), (264, 14..=22), (9_999, 14..=22)]
+        {
+            assert_eq!(flush_range(mib << 20), flushes, "{mib} MiB");
+        }
+    }
+
+    #[test]
+    fn each_snapshot_fits_compactions_to_the_size_of_the_state() {
+        let root = tempfile::tempdir().unwrap();
+        let database = open_in(root.path());
+        let shelf = Shelf::open(&root.path().join("snapshots")).unwrap();
+        assert_eq!([waiting_after(&database, 7), waiting_after(&database, 1)], [7, 0]);
+
+        set_size(&database, 1 << 30);
+        shelf.build(&database, GROUP, Purpose::PurgeLog).unwrap();
+        assert_eq!(waiting_after(&database, 13), 13);
+
+        set_size(&database, 0);
+        shelf.build(&database, GROUP, Purpose::PurgeLog).unwrap();
+        assert_eq!(waiting_after(&database, 0), 0);
+    }
+
+    #[test]
+    fn a_large_state_waits_for_more_flushes_right_after_a_start() {
+        let root = tempfile::tempdir().unwrap();
+        set_size(&open_in(root.path()), 1 << 30);
+        assert_eq!(waiting_after(&open_in(root.path()), 13), 13);
+    }
+}

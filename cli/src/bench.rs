@@ -111,10 +111,11 @@ pub(crate) enum BenchCommand {
         after as many calls of a function have ended, too. The report begins with the rate of these calls. At the end, a \
         follower is killed and restarted.\n\n\
         The speed of a machine changes, so each measurement alternates ten times between this cluster and a new one with \
-        1,000 waiting jobs. At full size, the rates should be at least 0.8 of the new cluster's. In the first measurement \
+        1,000 waiting jobs. With a million jobs, the last two measurements repeat this with three new clusters, because a \
+        large ledger compacts rarely. Their rates should be at least 0.8 of the new clusters'. In the first measurement \
         both have 1,000 jobs, so its ratios should be near 1. While one cluster is measured, the other one is frozen with \
         SIGSTOP; both have an election timeout of 10 s for that reason. With --data-dir, the new clusters stay there, too.\n\n\
-        The goals in the report are for a million jobs, which take three to twelve minutes. With few jobs, the database's \
+        The goals in the report are for a million jobs, which take four to fifteen minutes. With few jobs, the database's \
         buffers make the memory for each job look much larger.")]
     Growth(growth::Growth),
     /// Measure the time to the first job of a new cluster, and what idle nodes use

@@ -20,12 +20,15 @@ use crate::output::Output;
 
 mod rounds;
 
-use rounds::Round;
+use rounds::{Round, Spent};
 
 const IN_FLIGHT: u16 = 256;
 const FIRST_JOBS: u32 = 1_000;
 /// Jobs that are submitted in one call while the ledger is filled.
 const FILL_JOBS: u32 = 10_000;
+/// A large ledger compacts rarely, so it must be measured for longer. A new cluster would start to compact in that time, so several
+/// are used in turn: one, and another one for every so many jobs.
+const JOBS_PER_NEW_CLUSTER: u32 = 500_000;
 const RATIO_GOAL: f64 = 0.8;
 const BYTES_PER_JOB_GOAL: u64 = 300;
 const RESTART_MS_GOAL: f64 = 5_000.0;
@@ -57,22 +60,23 @@ pub(super) async fn measure(cluster: &mut Cluster, terms: &Growth, output: &Outp
     let tenth = terms.jobs / 10;
     // The jobs of a round must fit beside these: the ledger takes a million.
     let waiting = terms.jobs - round.submits;
+    let new_clusters = 1 + terms.jobs / JOBS_PER_NEW_CLUSTER;
     let term = raft_term(cluster).await?;
     let goal = Some(Bound::AtLeast(Amount::Ratio(RATIO_GOAL)));
     let empty_mib = largest_rss_mib(&cluster.client().await?).await?;
     let mut comparison = Comparison { cluster, round, figures: Figures::new(), output };
     round.warm_up(cluster).await?;
     fill(cluster, FIRST_JOBS).await?;
-    comparison.add("first", &format!("{FIRST_JOBS} waiting"), None).await?;
+    comparison.add("first", &format!("{FIRST_JOBS} waiting"), 1, None).await?;
     fill(cluster, tenth - FIRST_JOBS).await?;
-    comparison.add("tenth", &format!("{tenth} waiting"), None).await?;
+    comparison.add("tenth", &format!("{tenth} waiting"), 1, None).await?;
     fill(cluster, waiting - tenth).await?;
     let grown_bytes = largest_rss_mib(&cluster.client().await?).await?.saturating_sub(empty_mib) << 20;
-    comparison.add("waiting", &format!("{waiting} waiting"), goal).await?;
+    comparison.add("waiting", &format!("{waiting} waiting"), new_clusters, goal).await?;
     let since = Stopwatch::start();
     end_calls(cluster, terms.jobs, output).await?;
     let mut measured = Measured::new("growth", "calls", terms.jobs.into(), since.elapsed());
-    comparison.add("ended", &format!("{waiting} waiting, {} ended", terms.jobs), goal).await?;
+    comparison.add("ended", &format!("{waiting} waiting, {} ended", terms.jobs), new_clusters, goal).await?;
 
     let figures = &mut measured.figures;
     figures.append(comparison.figures);
@@ -88,18 +92,25 @@ pub(super) async fn measure(cluster: &mut Cluster, terms: &Growth, output: &Outp
 }
 
 impl Comparison<'_> {
-    /// Measures the cluster and a new one, and adds their rates and ratios under this key and label.
-    async fn add(&mut self, key: &str, label: &str, goal: Option<Bound>) -> Result<(), Fault> {
-        self.output.say(format!("{label}: comparing with a new cluster"));
-        // Otherwise the cluster could finish its compactions while the new one starts.
-        let frozen = self.cluster.freeze()?;
-        let new = self.cluster.start_another().await?;
-        self.round.warm_up(&new).await?;
-        fill(&new, FIRST_JOBS).await?;
+    /// Measures the cluster beside that many new ones, one after the other. Adds the rates and ratios under this key and label.
+    async fn add(&mut self, key: &str, label: &str, new_clusters: u32, goal: Option<Bound>) -> Result<(), Fault> {
+        let mut spent = [Spent::default(), Spent::default()];
+        // Otherwise the cluster could finish its compactions while a new one starts or stops.
+        let mut frozen = self.cluster.freeze()?;
+        for number in 1..=new_clusters {
+            let of_several = if new_clusters > 1 { format!(", {number} of {new_clusters}") } else { String::new() };
+            self.output.say(format!("{label}: comparing with a new cluster{of_several}"));
+            let new = self.cluster.start_another().await?;
+            self.round.warm_up(&new).await?;
+            fill(&new, FIRST_JOBS).await?;
+            drop(frozen);
+            self.round.alternate([self.cluster, &new], &mut spent).await?;
+            frozen = self.cluster.freeze()?;
+            // The rates are valid even if a node does not stop in time.
+            new.stop().await.unwrap_or_else(|fault| self.output.fault(&fault));
+        }
         drop(frozen);
-        let [rates, new_rates] = self.round.alternate([self.cluster, &new]).await?;
-        // The rates are valid even if a node does not stop in time.
-        new.stop().await.unwrap_or_else(|fault| self.output.fault(&fault));
+        let [rates, new_rates] = spent.map(|spent| spent.rates());
         for (what, per_s, new_per_s) in [
             ("submits", rates.submits_per_s, new_rates.submits_per_s),
             ("lists", rates.lists_per_s, new_rates.lists_per_s),

@@ -15,7 +15,7 @@ use crate::fault::Fault;
 use crate::figures::per_s;
 use crate::local::Cluster;
 
-/// With a million jobs, these rounds write about enough data to trigger one compaction in the large cluster.
+/// With a million jobs, a new cluster does not quite reach its first compaction in these rounds.
 const ROUNDS: u32 = 10;
 /// A round submits `--jobs` divided by this number.
 const JOBS_PER_SUBMIT: u32 = 100;
@@ -37,11 +37,19 @@ pub(super) struct Rates {
     pub(super) lists_per_s: f64,
 }
 
-/// The total time of the submits and of the lists in one cluster.
+/// The number and the total time of the submits and of the lists on one side of a comparison.
 #[derive(Default)]
-struct Spent {
+pub(super) struct Spent {
+    submits: u64,
     submitting: Duration,
+    lists: u64,
     listing: Duration,
+}
+
+impl Spent {
+    pub(super) fn rates(&self) -> Rates {
+        Rates { submits_per_s: per_s(self.submits, self.submitting), lists_per_s: per_s(self.lists, self.listing) }
+    }
 }
 
 impl Round {
@@ -56,19 +64,15 @@ impl Round {
         self.run(cluster, &mut Spent::default()).await
     }
 
-    /// Measures both clusters, and returns their rates in the same order.
-    pub(super) async fn alternate(self, clusters: [&Cluster; 2]) -> Result<[Rates; 2], Fault> {
-        let mut spent = [Spent::default(), Spent::default()];
+    /// Measures both clusters, and adds the results to `spent`, in the same order.
+    pub(super) async fn alternate(self, clusters: [&Cluster; 2], spent: &mut [Spent; 2]) -> Result<(), Fault> {
         for _ in 0..ROUNDS {
             for (measured, other) in [(0, 1), (1, 0)] {
                 let _frozen = clusters[other].freeze()?;
                 self.run(clusters[measured], &mut spent[measured]).await?;
             }
         }
-        Ok(spent.map(|spent| Rates {
-            submits_per_s: per_s((ROUNDS * self.submits).into(), spent.submitting),
-            lists_per_s: per_s((ROUNDS * self.lists).into(), spent.listing),
-        }))
+        Ok(())
     }
 
     async fn run(self, cluster: &Cluster, spent: &mut Spent) -> Result<(), Fault> {
@@ -82,6 +86,7 @@ impl Round {
         let submits = submits.buffer_unordered(IN_FLIGHT.into()).map_ok(|submitted| submitted.job_id);
         let jobs: Vec<JobId> = submits.try_collect().await?;
         spent.submitting += since.elapsed();
+        spent.submits += u64::from(self.submits);
 
         let cancels = futures::stream::iter(jobs).map(|job| client.cancel(job));
         cancels.buffer_unordered(IN_FLIGHT.into()).try_for_each(async |_| Ok(())).await?;
@@ -91,6 +96,7 @@ impl Round {
             list(&client).await?;
         }
         spent.listing += since.elapsed();
+        spent.lists += u64::from(self.lists);
         Ok(())
     }
 }

@@ -130,9 +130,14 @@ pub(super) fn is_section(name: &str) -> bool {
 
 /// Suggestions for an unknown key: the most similar key or, if only the section is missing, all keys with this name.
 pub(super) fn nearest(path: &str) -> Vec<&'static str> {
-    let keys = KEYS.iter().map(|key| key.path);
-    let named: Vec<_> = keys.clone().filter(|key| key.split_once('.').is_some_and(|(_, name)| name == path)).collect();
-    if named.is_empty() { Vec::from_iter(nearest_of(path, keys)) } else { named }
+    let named: Vec<_> = sections_with(path).filter_map(|section| known(&format!("{section}.{path}"))).collect();
+    if named.is_empty() { Vec::from_iter(nearest_of(path, KEYS.iter().map(|key| key.path))) } else { named }
+}
+
+/// The sections that have a key with this name.
+pub(super) fn sections_with(name: &str) -> impl Iterator<Item = &'static str> {
+    let keys = KEYS.iter().filter_map(|key| key.path.split_once('.'));
+    keys.filter(move |(_, key)| *key == name).map(|(section, _)| section)
 }
 
 /// The known section that `name` was probably meant to be.

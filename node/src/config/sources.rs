@@ -10,7 +10,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::Sources;
-use super::keys::{counted_resource, is_section, known, nearest, nearest_section};
+use super::keys::{counted_resource, is_section, known, nearest, nearest_section, sections_with};
 use super::problem::{Origin, ProblemCode, Problems};
 use super::value::{Draft, Raw};
 
@@ -85,6 +85,16 @@ fn unknown_key(path: &str, origin: &Origin, problems: &mut Problems) {
     problems.add(ProblemCode::UnknownKey, origin, Some(path), message);
 }
 
+/// The message for a name at the top level of a file that is no section. It may be a key whose section header was forgotten.
+fn not_a_section(name: &str) -> String {
+    let headers: Vec<_> = sections_with(name).map(|section| format!("[{section}]")).collect();
+    if !headers.is_empty() {
+        return format!("the key {name} needs a section; move it below {}", headers.join(" or "));
+    }
+    let hint = nearest_section(name).map(|known| format!("; did you mean [{known}]?")).unwrap_or_default();
+    format!("unknown section [{name}]{hint}")
+}
+
 struct SourceFile<'a> {
     text: &'a str,
     path: &'a Path,
@@ -106,15 +116,8 @@ impl SourceFile<'_> {
     ) {
         let name = section.get_ref().as_ref();
         let origin = self.origin(section.span());
-        if !is_section(name) && content.get_ref().as_table().is_none() {
-            // A key above the first section.
-            return unknown_key(name, &origin, problems);
-        }
         if !is_section(name) {
-            let nearest = nearest_section(name);
-            let hint = nearest.map(|known| format!("; did you mean [{known}]?")).unwrap_or_default();
-            let message = format!("unknown section [{name}]{hint}");
-            return problems.add(ProblemCode::UnknownKey, &origin, Some(name), message);
+            return problems.add(ProblemCode::UnknownKey, &origin, Some(name), not_a_section(name));
         }
         let Some(table) = content.get_ref().as_table() else {
             let message = format!("{name} must be a section: [{name}]");

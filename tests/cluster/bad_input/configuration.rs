@@ -20,7 +20,7 @@ idle_timeout = "10s"
 
 /// Where, which key, which code, which words.
 const PROBLEMS: [(&str, &str, &str); 6] = [
-    (":1", "config_unknown_key", "unknown key bind; did you mean node.bind or http.bind?"),
+    (":1", "config_unknown_key", "the key bind needs a section; move it below [node] or [http]"),
     (":3", "config_unknown_key", "unknown key node.nmae; did you mean node.name?"),
     (":10", "config_unknown_key", "unknown section [transprot]; did you mean [transport]?"),
     (":4", "config_invalid_value", "node.data_dir must be a string, not 5"),

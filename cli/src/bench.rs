@@ -107,14 +107,15 @@ pub(crate) enum BenchCommand {
     Failover(Failover),
     /// Measure how submits, lists, memory and a restart change with the number of jobs
     #[command(after_help = "Example:\n  quorla bench growth --jobs 1000000 -o json\n\n\
-        Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with all of them; then again \
-        after as many calls of a function have ended, too. The report begins with the rate of these calls. At the end, a \
-        follower is killed and restarted.\n\n\
+        Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with 99 % of them. Then --jobs \
+        calls of an empty function run, and both are measured again. The report begins with the rate of these calls. At the \
+        end, a node is killed and restarted.\n\n\
         The speed of a machine changes, so each measurement alternates ten times between this cluster and a new one with \
-        1,000 waiting jobs. With a million jobs, the last two measurements repeat this with three new clusters, because a \
-        large ledger compacts rarely. Their rates should be at least 0.8 of the new clusters'. In the first measurement \
-        both have 1,000 jobs, so its ratios should be near 1. While one cluster is measured, the other one is frozen with \
-        SIGSTOP; both have an election timeout of 10 s for that reason. With --data-dir, the new clusters stay there, too.\n\n\
+        1,000 waiting jobs. In the first measurement both have 1,000 jobs, so its ratios should be near 1. In the last two, \
+        the ratios should be at least 0.8. With a million jobs, these two run three times as long, to include the rare \
+        moments in which a large database rewrites its files.\n\n\
+        While one cluster is measured, the other one is frozen with SIGSTOP; both have an election timeout of 10 s for that \
+        reason. With --data-dir, the files of the new clusters stay there, too.\n\n\
         The goals in the report are for a million jobs, which take four to fifteen minutes. With few jobs, the database's \
         buffers make the memory for each job look much larger.")]
     Growth(growth::Growth),

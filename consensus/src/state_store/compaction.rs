@@ -6,7 +6,6 @@
 use std::fs;
 use std::ops::RangeInclusive;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use rocksdb::DB;
 
@@ -22,32 +21,16 @@ const SLOWDOWN_MARGIN: u64 = 12;
 /// The same for stopping writes; the default is 36.
 const STOP_MARGIN: u64 = 28;
 
-/// The number of flushes after which one database compacts.
-pub(super) struct CompactionTrigger {
-    flushes: AtomicU64,
+/// The options to open the database in this directory with, in RocksDB's text form. The directory need not exist yet.
+pub(super) fn options_text(path: &Path) -> String {
+    options(draw_flushes(path)).map(|(name, value)| format!("{name}={value}")).join(";")
 }
 
-impl CompactionTrigger {
-    /// Chooses the number for the database in this directory, which need not exist yet.
-    pub(super) fn choose(path: &Path) -> Self {
-        Self { flushes: AtomicU64::new(draw_flushes(path)) }
-    }
-
-    /// The options to open the database with, in RocksDB's text form.
-    pub(super) fn options_text(&self) -> String {
-        options(self.flushes.load(Ordering::Relaxed)).map(|(name, value)| format!("{name}={value}")).join(";")
-    }
-
-    /// Chooses the number again, for the current size of an open database. Blocks. A failure costs only speed, and is logged.
-    pub(super) fn adjust(&self, rocks: &DB) {
-        let flushes = draw_flushes(rocks.path());
-        if self.flushes.swap(flushes, Ordering::Relaxed) == flushes {
-            return;
-        }
-        let options = options(flushes);
-        if let Err(error) = rocks.set_options(&options.each_ref().map(|(name, value)| (*name, value.as_str()))) {
-            tracing::warn!(%error, "RocksDB could not apply or save the state's new compaction options");
-        }
+/// Chooses the options again, for the current size of an open database. Blocks. A failure costs only speed, and is logged.
+pub(super) fn adjust(rocks: &DB) {
+    let options = options(draw_flushes(rocks.path()));
+    if let Err(error) = rocks.set_options(&options.each_ref().map(|(name, value)| (*name, value.as_str()))) {
+        tracing::warn!(%error, "RocksDB could not apply or save the state's new compaction options");
     }
 }
 
@@ -82,20 +65,16 @@ fn options(flushes: u64) -> [(&'static str, String); 4] {
 #[cfg(test)]
 mod tests {
     use quorla_ledger::Changes;
-    use quorla_ledger::defect::Defect;
     use rocksdb::WaitForCompactOptions;
 
     use super::*;
     use crate::codec;
     use crate::keys::GroupId;
-    use crate::state_store::database::{Applied, StateDb, open_current};
-    use crate::state_store::{Purpose, Shelf, StateOptions};
+    use crate::state_store::database::tests::open_in;
+    use crate::state_store::database::{Applied, StateDb};
+    use crate::state_store::{Purpose, Shelf};
 
     const GROUP: GroupId = GroupId(0);
-
-    fn open_in(root: &Path) -> StateDb {
-        open_current(&StateOptions::alone(root, GROUP, Defect::default())).unwrap()
-    }
 
     /// Makes the state look that large, with a sparse file that RocksDB ignores.
     fn set_size(database: &StateDb, bytes: u64) {

@@ -11,10 +11,9 @@ use quorla_ledger::{Change, Changes};
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
-use super::compaction::CompactionTrigger;
 use super::deletions::{RANGES_PER_FLUSH, delete_ranges};
 use super::first_keys::FirstKeys;
-use super::{StateError, StateOptions};
+use super::{StateError, StateOptions, compaction};
 use crate::codec;
 use crate::fatal::{Fatal, FatalSignal};
 use crate::keys::{self, GroupId};
@@ -78,7 +77,6 @@ pub(crate) struct StateDb {
     fatal: FatalSignal,
     doomed: AtomicBool,
     pub(super) first_keys: FirstKeys,
-    compaction: CompactionTrigger,
 }
 
 impl StateDb {
@@ -162,11 +160,6 @@ impl StateDb {
 
     pub(crate) fn flush(&self) -> Result<(), StateError> {
         self.rocks().flush().map_err(StateError::rocks("flush", &self.path))
-    }
-
-    /// Fits the frequency of compactions to the current size of the state. Blocks.
-    pub(super) fn adjust_compaction(&self) {
-        self.compaction.adjust(self.rocks());
     }
 
     /// A read failed: this node can't go on (R22). Returns what RocksDB said.
@@ -266,8 +259,7 @@ pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<Stat
     if options.was_started && is_there(&path)? && !is_there(&path.join(CURRENT))? {
         return Err(StateError::Incomplete { path, missing: CURRENT });
     }
-    let compaction = CompactionTrigger::choose(&path);
-    let rocks = DB::open(&rocks_options(options, &compaction), &path).map_err(StateError::rocks("open", &path))?;
+    let rocks = DB::open(&rocks_options(options, &path), &path).map_err(StateError::rocks("open", &path))?;
     let fatal = options.fatal.clone();
     Ok(StateDb {
         rocks: Some(rocks),
@@ -279,16 +271,16 @@ pub(crate) fn open(options: &StateOptions, current: CurrentState) -> Result<Stat
         fatal,
         doomed: AtomicBool::new(false),
         first_keys: FirstKeys::default(),
-        compaction,
     })
 }
 
-fn rocks_options(state: &StateOptions, compaction: &CompactionTrigger) -> Options {
+fn rocks_options(state: &StateOptions, path: &Path) -> Options {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_cache(&state.block_cache);
     blocks.set_block_size(BLOCK_BYTES);
     blocks.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
-    let text = [INSERT_HINTS, FILES_BY_TABLE, LAST_LEVEL_DELAY, RANGES_PER_FLUSH, &compaction.options_text()].join(";");
+    let text =
+        [INSERT_HINTS, FILES_BY_TABLE, LAST_LEVEL_DELAY, RANGES_PER_FLUSH, &compaction::options_text(path)].join(";");
     let mut options = Options::default().get_options_from_string(text).expect("RocksDB knows these options");
     options.set_target_file_size_base(FILE_BYTES);
     options.set_target_file_size_multiplier(2);
@@ -307,7 +299,7 @@ fn rocks_options(state: &StateOptions, compaction: &CompactionTrigger) -> Option
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use quorla_ledger::defect::Defect;
 
     use super::*;
@@ -326,7 +318,7 @@ mod tests {
         [&keys::APPLIED, b"a", b"b", b"c"].map(|key| read(key).map_or(0, |value| value[0]))
     }
 
-    fn open_in(root: &Path) -> StateDb {
+    pub(in crate::state_store) fn open_in(root: &Path) -> StateDb {
         open_current(&StateOptions::alone(root, GROUP, Defect::default())).unwrap()
     }
 

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rocksdb::checkpoint::Checkpoint;
 
-use super::{Manifest, StateDb, StateError};
+use super::{Manifest, StateDb, StateError, compaction};
 use crate::failpoints;
 use crate::keys::GroupId;
 use crate::sealed;
@@ -233,7 +233,7 @@ impl Shelf {
             let snapshot = self.finish(number, &unfinished, manifest)?;
             self.put(&snapshot);
             // Snapshots are frequent enough to follow the size of the state.
-            database.adjust_compaction();
+            compaction::adjust(database.rocks());
             Ok(snapshot)
         });
         if built.is_err() {

@@ -15,11 +15,13 @@ use crate::keys::{self, GroupId};
 /// Ranges hardly fill a write buffer, and the first read after a new one sorts them all. This many cause a flush.
 pub(super) const RANGES_PER_FLUSH: &str = "memtable_max_range_deletions=256";
 /// The large tables whose first records retention deletes.
-const TABLES: [Table; 3] = [Table::EndedAt, Table::Ended, Table::Requests];
+const TABLES: [Table; 4] = [Table::EndedAt, Table::Ended, Table::Tails, Table::Requests];
 /// A range replaces at least this many markers, because each range makes reads a little slower.
 const RANGE_KEYS_MIN: usize = 256;
 /// The check of a range gives up after this many markers and old versions in a row.
 const SKIPPED_KEYS_MAX: u64 = 1_024;
+/// The check reads the values, which may be a job's output. A range ends when they exceed this many bytes for each deleted key.
+const READ_BYTES_PER_KEY: usize = 1 << 10;
 
 /// Moves the deletions at the start of each table from `sorted` to an empty batch, where a range can replace them. Nothing else
 /// may be written to `rocks` before that batch.
@@ -41,8 +43,8 @@ pub(super) fn delete_ranges(
     Ok(())
 }
 
-/// The largest `end` for which all stored keys in `deleted[0]..deleted[end]` are in `deleted`. `None` if that range is too
-/// short, or if checking it would take too long.
+/// An `end` for which all stored keys in `deleted[0]..deleted[end]` are in `deleted`: the largest that a short check can
+/// confirm. `None` if that range is too short.
 fn range_end(rocks: &DB, group: GroupId, deleted: &[&[u8]]) -> Result<Option<usize>, Error> {
     if deleted.len() <= RANGE_KEYS_MIN {
         return Ok(None);
@@ -51,14 +53,19 @@ fn range_end(rocks: &DB, group: GroupId, deleted: &[&[u8]]) -> Result<Option<usi
     let span = Span::of(&[]).from(deleted[0]).below(Some(deleted[end]));
     let mut options = span.options(group).expect("the keys are sorted, and differ");
     options.fill_cache(false);
-    let mut next = 0;
-    let is_checked = try_walk(rocks, options, SKIPPED_KEYS_MAX, |stored, _| {
+    let (mut next, mut read_bytes) = (0, 0);
+    let is_checked = try_walk(rocks, options, SKIPPED_KEYS_MAX, |stored, value| {
         while deleted[next] != stored {
             if deleted[next] > stored {
                 end = next - 1;
                 return ControlFlow::Break(());
             }
             next += 1;
+        }
+        read_bytes += value.len();
+        if read_bytes > deleted.len() * READ_BYTES_PER_KEY {
+            end = next;
+            return ControlFlow::Break(());
         }
         next += 1;
         ControlFlow::Continue(())
@@ -71,12 +78,10 @@ mod tests {
     use std::collections::BTreeSet;
 
     use quorla_ledger::Changes;
-    use quorla_ledger::defect::Defect;
     use rocksdb::IteratorMode;
 
     use super::*;
-    use crate::state_store::StateOptions;
-    use crate::state_store::database::open_current;
+    use crate::state_store::database::tests::open_in;
 
     const GROUP: GroupId = GroupId(0);
 
@@ -107,10 +112,23 @@ mod tests {
     }
 
     #[test]
+    fn output_of_jobs_is_deleted_as_a_range_unless_it_is_large() {
+        for (output_bytes, markers) in [(100, 1), (2 << 10, 500), (8 << 10, 1_000)] {
+            let directory = tempfile::tempdir().unwrap();
+            let rocks = DB::open_default(directory.path()).unwrap();
+            let tails = || (0..1_000).map(|number| key(Table::Tails, number));
+            tails().for_each(|key| rocks.put(keys::state(GROUP, &key), vec![0; output_bytes]).unwrap());
+            let changes: Changes = tails().map(|key| (key, None::<Vec<u8>>)).collect();
+            let mut sorted = changes.sorted().collect();
+            delete_ranges(&rocks, GROUP, &mut sorted, &mut WriteBatch::default()).unwrap();
+            assert_eq!(sorted.len(), markers, "{output_bytes} bytes each");
+        }
+    }
+
+    #[test]
     fn only_deleted_records_are_gone_after_flushes_compactions_and_restarts() {
         let root = tempfile::tempdir().unwrap();
-        let open = || open_current(&StateOptions::alone(root.path(), GROUP, Defect::default())).unwrap();
-        let mut database = open();
+        let mut database = open_in(root.path());
         let mut expected = BTreeSet::from([keys::applied(GROUP).to_vec()]);
         for seed in 0..120_u8 {
             let random = blake3::hash(&[seed]).as_bytes().map(u16::from);
@@ -132,7 +150,7 @@ mod tests {
                 3 => database.rocks().compact_range(None::<&[u8]>, None::<&[u8]>),
                 4 => {
                     drop(database);
-                    database = open();
+                    database = open_in(root.path());
                 }
                 _ => {}
             }

@@ -12,7 +12,7 @@ use quorla_ledger::{
     defect::Defect,
     ids::Fence,
     ledger::Ledger,
-    limits::{EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
+    limits::{EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
     plan::{Plan, PlanCursor},
     record::MetaRecord,
     reply::Reply,
@@ -20,7 +20,7 @@ use quorla_ledger::{
 };
 
 use permits::{Permits, Rated};
-use retention::{History, Retention};
+use retention::{COMMAND_JOBS_MAX, History, Retention};
 use schedules::Schedules;
 
 mod permits;
@@ -242,6 +242,9 @@ impl Planner {
             let attempt = if let Some(Reply::Assigned(attempt)) = reply { Some(*attempt) } else { None };
             self.permits.answered(rated, attempt);
         }
+        if *task == Task::ExpireJobs && !retention::removed_all_jobs(reply) {
+            self.retain_again_at.remove(task);
+        }
         if let Some(left) = self.outstanding.get_mut(task) {
             *left -= 1;
             if *left == 0 {
@@ -304,7 +307,7 @@ impl Planner {
         match task {
             Task::ExpireJobs => {
                 let jobs = retention.jobs(meta, history, now);
-                let each = jobs.chunks(EXPIRED_JOBS_MAX);
+                let each = jobs.chunks(COMMAND_JOBS_MAX);
                 each.map(|jobs| Command::ExpireJobs { jobs: jobs.to_vec() }).collect()
             }
             Task::ExpireRequests => {

@@ -19,6 +19,7 @@ use quorla_ledger::{
     },
     memory::MemoryTables,
     record::{JobRecord, MetaRecord, Stored},
+    reply::Reply,
     step::StepList,
     tables::{self, Table},
     units::{Bytes, Millis},
@@ -26,8 +27,10 @@ use quorla_ledger::{
 
 use super::Task;
 
+/// Jobs in one command. One fewer than the ledger's limit, so that the reply shows whether that limit has stopped the removal.
+pub(super) const COMMAND_JOBS_MAX: usize = EXPIRED_JOBS_MAX - 1;
 /// Jobs that one round removes, in several commands at once: one at a time would be slower than jobs can end.
-pub(super) const ROUND_JOBS_MAX: usize = 16 * EXPIRED_JOBS_MAX;
+pub(super) const ROUND_JOBS_MAX: usize = 16 * COMMAND_JOBS_MAX;
 /// This many jobs beyond the limit end a pause of retention. Otherwise a busy cluster builds up a backlog whose removal slows
 /// down other requests.
 pub(super) const SURPLUS_JOBS_MAX: u64 = 10 * EXPIRED_JOBS_MAX as u64;
@@ -181,16 +184,24 @@ struct Surplus {
 
 /// Whether these commands name all that is due of their kind, so that retention can pause.
 ///
-/// A busy cluster always has a few more requests and events to remove. Without a pause, retention would read the tables
+/// A busy cluster always has a few more jobs, requests and events to remove. Without a pause, retention would read the tables
 /// after every commit. Each read makes the leader write its collected changes, so it could never write them in large batches.
+/// Each round would also delete too few records for a range deletion, and leave a marker for each one.
 pub(super) const fn catches_up(commands: &[Command]) -> bool {
     match commands.last() {
         None => true,
+        Some(Command::ExpireJobs { jobs }) => jobs.len() < COMMAND_JOBS_MAX,
         Some(Command::ExpireRequests { requests }) => requests.len() < EXPIRED_RECORDS_MAX,
         Some(Command::ExpireEvents { pages }) => pages.len() < EXPIRED_RECORDS_MAX,
-        // Other kinds pause only after a scan finds nothing: an array, or a job with steps, may need several commands.
+        // Other kinds pause only after a scan finds nothing: an array may need several commands.
         Some(_) => false,
     }
+}
+
+/// Whether this reply to `ExpireJobs` shows that all its jobs are gone. Steps, keys and notifications also count toward the
+/// ledger's limit for one command, so a command that has reached it may have left some.
+pub(super) const fn removed_all_jobs(reply: Option<&Reply>) -> bool {
+    matches!(reply, Some(Reply::Expired { records }) if (*records as usize) < EXPIRED_JOBS_MAX)
 }
 
 /// Maps the oldest records of a table with `pick`. Stops at the first `None`, or after `max` records (at least 1).

@@ -65,9 +65,13 @@ impl World {
     }
 
     fn submit(&mut self, number: u128, not_before: Option<Millis>) -> JobId {
+        self.submit_spec(number, spec(not_before))
+    }
+
+    fn submit_spec(&mut self, number: u128, spec: JobSpec) -> JobId {
         let id = JobId::from_parts(self.now.0, number);
         let request = Request { principal: Principal([0; 32]), id, key: None };
-        let reply = self.apply(&Command::Submit(Submit { request, spec: spec(not_before), seed: 0 }));
+        let reply = self.apply(&Command::Submit(Submit { request, spec, seed: 0 }));
         assert!(matches!(reply, Reply::Submitted { .. }), "{reply:?}");
         id
     }

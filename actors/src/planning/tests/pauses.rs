@@ -4,14 +4,16 @@ use std::cell::Cell;
 
 use quorla_ledger::{
     Command, Records,
-    limits::{DEDUP_RECORDS_MAX, EXPIRED_RECORDS_MAX},
+    limits::{DEDUP_RECORDS_MAX, EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX},
     memory::MemoryTables,
     record::MetaRecord,
+    reply::{Refusal, Reply},
+    spec::JobSpec,
     tables::Table,
     units::Bytes,
 };
 
-use super::{Planner, Retention, Task, World, tasks};
+use super::{Planner, Retention, Task, World, spec, tasks};
 use crate::planning::retention::{History, ROUND_JOBS_MAX, Visit};
 
 const FULL: usize = EXPIRED_RECORDS_MAX;
@@ -77,12 +79,38 @@ fn with_ended_jobs(jobs_max: u64, jobs: usize) -> World {
 }
 
 #[test]
-fn jobs_are_removed_without_a_pause_until_a_scan_finds_none() {
+fn jobs_are_removed_without_a_pause_until_a_round_is_not_full() {
     let mut world = with_ended_jobs(0, ROUND_JOBS_MAX + 100);
-    for (left, is_due) in [(100, true), (0, true), (0, false)] {
+    for (left, is_due) in [(100, true), (0, false)] {
         let expiry = world.retain();
         world.carry_out(expiry);
         assert_eq!((world.ledger.meta().ended_jobs, world.planner.retention_is_due(world.now)), (left, is_due));
+    }
+}
+
+#[test]
+fn there_is_no_pause_after_a_command_that_may_have_left_jobs() {
+    let at_limit = Reply::Expired { records: EXPIRED_JOBS_MAX.try_into().unwrap() };
+    for reply in [None, Some(Reply::Refused(Refusal::ExpiryIsStale)), Some(at_limit)] {
+        let mut world = with_ended_jobs(0, 1);
+        let expiry = world.retain();
+        world.planner.settled(&expiry[0].ticket, reply.as_ref());
+        assert_eq!(world.retain(), expiry, "after {reply:?}");
+    }
+}
+
+#[test]
+fn jobs_that_did_not_fit_into_their_command_are_removed_without_a_pause() {
+    let mut world = with_ended_jobs(0, 0);
+    // A job with a notification counts twice.
+    for number in 1..=30 {
+        let job = world.submit_spec(number, JobSpec { notify: Some("https://example.com".to_owned()), ..spec(None) });
+        world.end(job);
+    }
+    for left in [6, 0] {
+        let expiry = world.retain();
+        world.carry_out(expiry);
+        assert_eq!(world.ledger.meta().ended_jobs, left);
     }
 }
 

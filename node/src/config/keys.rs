@@ -128,10 +128,15 @@ pub(super) fn is_section(name: &str) -> bool {
     sections().any(|section| section == name)
 }
 
-/// Suggestions for an unknown key: the most similar key or, if only the section is missing, all keys with this name.
+/// Suggestions for an unknown key: the keys with this name in any section, and then the most similar key.
 pub(super) fn nearest(path: &str) -> Vec<&'static str> {
-    let named: Vec<_> = sections_with(path).filter_map(|section| known(&format!("{section}.{path}"))).collect();
-    if named.is_empty() { Vec::from_iter(nearest_of(path, KEYS.iter().map(|key| key.path))) } else { named }
+    let name = path.split_once('.').map_or(path, |(_, name)| name);
+    let named: Vec<_> = sections_with(name).filter_map(|section| known(&format!("{section}.{name}"))).collect();
+    match nearest_of(path, KEYS.iter().map(|key| key.path)) {
+        // Only the section is misspelt.
+        Some(similar) if name != path && named.contains(&similar) => vec![similar],
+        similar => named.iter().copied().chain(similar.filter(|key| !named.contains(key))).collect(),
+    }
 }
 
 /// The sections that have a key with this name.

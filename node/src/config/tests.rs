@@ -62,6 +62,9 @@ fn error_about_a_flag_says_how_to_correct_it() {
     for (key, value, message) in [
         ("jobs", "100", "unknown key jobs; did you mean retention.jobs?"),
         ("name", "a", "unknown key name; did you mean node.name or cluster.name?"),
+        ("node.jobs", "100", "unknown key node.jobs; did you mean retention.jobs or node.labels?"),
+        ("raft.ttl", "5s", "unknown key raft.ttl; did you mean lease.ttl?"),
+        ("htp.key", "a", "unknown key htp.key; did you mean http.key?"),
         ("zzz", "1", "unknown key zzz"),
         ("cluster.expect", "many", "cluster.expect must be a whole number from 1 to 7, not \"many\""),
     ] {

@@ -17,7 +17,8 @@ pub(crate) async fn run<T>(
     if stop.was_asked() {
         return Ok(None);
     }
-    output.say(format!("starting {} node processes", settings.nodes));
+    let processes = if settings.nodes == 1 { "process" } else { "processes" };
+    output.say(format!("starting {} node {processes}", settings.nodes));
     let Some(mut cluster) = Cluster::start_unless(settings, stop.asked()).await? else { return Ok(None) };
     if let Some(voters) = cluster.other_voters() {
         output.say(format!("this cluster already exists, and its number of voters stays {voters}"));

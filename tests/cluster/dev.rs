@@ -101,12 +101,26 @@ async fn dev_names_the_directory_that_it_cannot_create() {
 async fn a_node_that_does_not_start_points_to_its_log_only_if_the_log_stays() {
     let (state, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     for (directory, stays) in [(&[][..], false), (&["--data-dir", data.path().to_str().unwrap()], true)] {
-        let arguments = [&["dev", "--set", "retention.jobs=many"], directory].concat();
+        let arguments = [&["dev", "--set", "lease.ttl=3s"], directory].concat();
         let refused = quorla(&arguments, state.path()).output().await.unwrap();
         let said = String::from_utf8_lossy(&refused.stderr);
-        assert!(said.contains("retention.jobs must be a whole number"), "{said}");
+        assert!(said.contains("must be at least four times lease.skew"), "{said}");
         assert_eq!(said.contains("n1/node.log"), stays, "{said}");
     }
+}
+
+#[tokio::test]
+async fn all_mistakes_in_set_are_named_before_a_cluster_is_created() {
+    let state = tempfile::tempdir().unwrap();
+    let data = state.path().join("data");
+    let flags = ["--set", "retention.job=500", "--set", "retention.arrays=many", "--data-dir", data.to_str().unwrap()];
+    let refused = quorla(&[&["dev"][..], &flags].concat(), state.path()).output().await.unwrap();
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(1), "{said}");
+    assert!(said.contains("did you mean retention.jobs? [config_unknown_key]"), "{said}");
+    assert!(said.contains("retention.arrays must be a whole number"), "{said}");
+    assert_eq!(said.matches("error:").count(), 1, "{said}");
+    assert!(!data.exists());
 }
 
 #[tokio::test]

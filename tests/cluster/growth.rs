@@ -49,9 +49,12 @@ async fn the_new_cluster_is_frozen_too_while_the_other_one_is_measured() {
 #[tokio::test]
 async fn settings_reach_the_nodes() {
     let (shell, temporary) = (Shell::of_nobody(), tempfile::tempdir().unwrap());
-    let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000", "--set", "retention.jobs=1"]);
+    let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000", "--set", "lease.ttl=3s"]);
 
     let output = command.env("TMPDIR", temporary.path()).output().await.unwrap();
 
-    assert!(String::from_utf8_lossy(&output.stderr).contains("retention.jobs must be from 100"), "{output:?}");
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("lease.ttl (3s) must be at least four times"),
+        "{output:?}"
+    );
 }

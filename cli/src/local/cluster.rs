@@ -118,6 +118,7 @@ impl Cluster {
     }
 
     fn prepare(settings: Settings, watch: Watch) -> Result<Self, Fault> {
+        settings.check_overrides()?;
         settings.check_names()?;
         let root = Root::create(settings.directory.as_deref())?;
         let binary = match &settings.binary {

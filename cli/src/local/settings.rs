@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use quorla_client::NodeRole;
 use quorla_client::limits::VOTERS_MAX;
+use quorla_node::config::{Config, Origin, ProblemCode, Sources};
 
 use crate::fault::Fault;
 
@@ -77,6 +78,20 @@ impl Settings {
             );
         }
         Ok(())
+    }
+
+    /// Refuses unknown keys and invalid values of `--set`. Conflicts are left to the nodes, which know the other values.
+    pub(super) fn check_overrides(&self) -> Result<(), Fault> {
+        let sources = Sources { overrides: self.overrides.clone(), ..Sources::default() };
+        let problems = Config::load(&sources).err().unwrap_or_default();
+        let of_flags = problems.iter().filter(|problem| matches!(problem.origin, Origin::Flag(_)));
+        let mistakes = of_flags.filter(|problem| problem.code != ProblemCode::Conflict);
+        let details: Vec<_> = mistakes.map(ToString::to_string).collect();
+        if details.is_empty() {
+            return Ok(());
+        }
+        let fault = Fault::other("start a cluster", "--set is not valid");
+        Err(Fault { details, ..fault.hint("The sample cluster.toml documents every key.") })
     }
 
     /// Whether nodes with these roles are the whole cluster. A node that was stopped counts as gone until it has

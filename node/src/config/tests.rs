@@ -153,6 +153,38 @@ fn every_kind_of_problem_has_its_code() {
 }
 
 #[test]
+fn a_conflict_names_a_line_that_sets_one_of_its_keys() {
+    for (text, line) in [
+        ("[raft]\nheartbeat = \"900ms\"\n", 2),
+        ("[lease]\nskew = \"5s\"\n", 2),
+        ("[lease]\nskew = \"5s\"\nttl = \"6s\"\n", 3),
+        ("[limits]\noutput_per_job = \"5GiB\"\n", 2),
+        ("[gossip]\ninterval = \"4s\"\n", 2),
+        ("[disk]\nlow_percent = 4\n", 2),
+    ] {
+        assert_eq!(codes(text), ["config_conflict"], "{text}");
+        let problems = parse(text).unwrap_err().to_string();
+        assert!(problems.starts_with(&format!("cluster.toml:{line}: ")), "{problems}");
+        assert_eq!(problems.contains("has its default value"), text.matches('=').count() == 1, "{problems}");
+    }
+}
+
+#[test]
+fn an_invalid_value_causes_no_conflict_with_its_default() {
+    for text in [
+        "[lease]\nttl = \"long\"\nskew = \"5s\"\n",
+        "[lease]\nttl = \"2s\"\nskew = true\n",
+        "[node]\nbind = \"0.0.0.0:7710\"\nadvertise = \"no port\"\n",
+        "[disk]\nlow_percent = \"half\"\ncritical_percent = 20\n",
+        "[http]\nbind = \"0.0.0.0:7711\"\ncert = \"/a.crt\"\nkey = true\n",
+        "[oidc]\nissuer = 5\nclient_id = 'q'\nconsole_url = 'https://q.example.com'\n",
+        "[oidc]\nissuer = 'https://id.example.com'\nclient_id = 'q'\nconsole_url = 'https://q.example.com'\nadmins = 5\n",
+    ] {
+        assert_eq!(codes(text), ["config_invalid_value"], "{text}");
+    }
+}
+
+#[test]
 fn whatever_labels_and_slots_pass_here_pass_in_the_ledger() {
     let long = "x".repeat(256);
     let text =

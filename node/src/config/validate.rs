@@ -1,5 +1,6 @@
 //! Turns a draft into a [`Config`]: types, ranges, and what must hold between values. Collects every problem.
 
+mod conflicts;
 mod http;
 pub(super) mod mcp;
 pub(super) mod oidc;
@@ -54,7 +55,7 @@ pub(super) fn build(draft: &Draft, problems: &mut Problems) -> Config {
         log: reader.log(),
         node,
     };
-    reader.contradictions(&config);
+    reader.check_conflicts(&config);
     config
 }
 
@@ -207,44 +208,6 @@ impl Reader<'_> {
             }
         });
         LogConfig { format, filter, file: self.optional("log.file", value::path).map(PathBuf::from) }
-    }
-
-    /// What only shows when values are seen together.
-    fn contradictions(&mut self, config: &Config) {
-        if config.node.bind.ip().is_unspecified() && config.node.advertise.is_none() {
-            let message = format!("node.advertise must be set: others can't dial {}", config.node.bind);
-            self.problem(ProblemCode::Conflict, "node.bind", message);
-        }
-        let raft = &config.raft;
-        if raft.election_timeout < raft.heartbeat * 2 {
-            let message = format!(
-                "raft.election_timeout ({:?}) must be at least two heartbeats ({:?} each)",
-                raft.election_timeout, raft.heartbeat
-            );
-            self.problem(ProblemCode::Conflict, "raft.election_timeout", message);
-        }
-        if config.lease.ttl < config.lease.skew * 4 {
-            let message = format!(
-                "lease.ttl ({:?}) must be at least four times lease.skew ({:?})",
-                config.lease.ttl, config.lease.skew
-            );
-            self.problem(ProblemCode::Conflict, "lease.ttl", message);
-        }
-        let limits = &config.limits;
-        if limits.output_per_node_bytes < limits.output_per_job_bytes {
-            let message = format!(
-                "limits.output_per_node ({} bytes) must be at least limits.output_per_job ({} bytes)",
-                limits.output_per_node_bytes, limits.output_per_job_bytes
-            );
-            self.problem(ProblemCode::Conflict, "limits.output_per_node", message);
-        }
-        if config.gossip.suspect_after < config.gossip.interval * 2 {
-            let message = format!(
-                "gossip.suspect_after ({:?}) must be at least two gossip.interval ({:?})",
-                config.gossip.suspect_after, config.gossip.interval
-            );
-            self.problem(ProblemCode::Conflict, "gossip.suspect_after", message);
-        }
     }
 
     fn read<T>(&mut self, key: &'static str, default: &str, read: impl Fn(&Raw) -> Result<T, Expected>) -> T {

@@ -15,9 +15,9 @@ impl Reader<'_> {
         let [certificate, key] =
             ["http.cert", "http.key"].map(|file| self.optional(file, value::path).map(PathBuf::from));
         if certificate.is_some() != key.is_some() {
-            let alone = if key.is_none() { "http.cert" } else { "http.key" };
+            let [set, missing] = if key.is_none() { ["http.cert", "http.key"] } else { ["http.key", "http.cert"] };
             let message = "http.cert and http.key belong together: set both, or neither".to_owned();
-            self.problem(ProblemCode::Conflict, alone, message);
+            self.report_conflict(set, &[missing], message);
         }
         let files = certificate.zip(key).map(|(certificate, key)| TlsFiles { certificate, key });
         if !bind.ip().is_loopback() && files.is_none() {
@@ -25,7 +25,7 @@ impl Reader<'_> {
                 "{bind} is not a loopback address: others reach it only with http.cert and http.key, or tokens could \
                  be read on their way"
             );
-            self.problem(ProblemCode::Conflict, "http.bind", message);
+            self.report_conflict("http.bind", &["http.cert", "http.key"], message);
         }
         HttpConfig { bind, body_bytes_max: self.bytes("http.max_body", "4MiB", 1 << 10..=1 << 26), files }
     }

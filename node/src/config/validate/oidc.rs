@@ -7,7 +7,6 @@ use quorla_client::TokenRole;
 use url::{Host, Url};
 
 use super::{DAY, MINUTE, Reader};
-use crate::config::problem::ProblemCode;
 use crate::config::value;
 
 /// The keys that give roles, from the one with the most permissions.
@@ -58,10 +57,10 @@ impl Reader<'_> {
         ];
         let first = |wanted: bool| given.iter().find(|(_, is_given)| *is_given == wanted).map(|(key, _)| *key);
         if let (Some(set), Some(missing)) = (first(true), first(false)) {
-            self.problem(ProblemCode::Conflict, set, format!("{set} is set, so {missing} must be set, too"));
+            self.report_conflict(set, &[missing], format!("{set} is set, so {missing} must be set, too"));
         } else if config.issuer.is_some() && config.roles.iter().all(|(.., values)| values.is_empty()) {
             let message = "no person could log in: set oidc.admins, oidc.operators, oidc.clients or oidc.viewers";
-            self.problem(ProblemCode::Conflict, "oidc.issuer", message.to_owned());
+            self.report_conflict("oidc.issuer", &ROLES.map(|(key, _)| key), message.to_owned());
         }
         config
     }

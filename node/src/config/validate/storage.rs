@@ -39,8 +39,8 @@ impl Reader<'_> {
             (disk.critical_bytes, disk.low_bytes, "disk.critical_bytes", "disk.low_bytes"),
         ] {
             if critical > low {
-                let message = format!("{key} ({critical}) must be at most {other} ({low}): it is the second level");
-                self.problem(ProblemCode::Conflict, key, message);
+                let message = format!("{key} ({critical}) must be at most {other} ({low})");
+                self.report_conflict(key, &[other], message);
             }
         }
         disk

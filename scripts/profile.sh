@@ -30,16 +30,20 @@ RUSTC_WRAPPER=$PWD/scripts/stable-symbols.sh RUSTFLAGS="-Cprofile-generate=$coun
 rm -rf "$counts"
 
 # A process writes its counts when it exits. The work of a node that is killed is missing from the profile.
-export LLVM_PROFILE_FILE=$counts/%4m.profraw
+export LLVM_PROFILE_FILE=$counts/others/%4m.profraw
 "$quorla" demo
 for in_flight in 1 64 256; do "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 10; done
 for in_flight in 1 64 256; do "$quorla" bench noop --nodes 3 --in-flight "$in_flight" --seconds 10; done
 "$quorla" bench keys --calls 30000 --keys 1000
-"$quorla" bench process --jobs 100000
+LLVM_PROFILE_FILE=$counts/process/%4m.profraw "$quorla" bench process --jobs 30000
 "$quorla" bench wait
 # It takes the default of a million jobs to reach the limits of retention, so that its code is counted, too.
 "$quorla" bench growth
 "$quorla" bench array --tasks 5000
+
+# The compiler inlines freely only in hot code. With `bench growth` in the profile, a line needs about 400,000 runs to count as
+# hot. 30,000 processes with a weight of 20 exceed that.
+inputs=("$counts/others" "--weighted-input=20,$counts/process")
 
 # Functions of which nothing ran 10,000 times make no difference, and are three quarters of the file.
 often='
@@ -51,7 +55,7 @@ often='
             else if (is_count && line[i] + 0 > most) most = line[i] + 0
     }
     NR == 1 || most >= 10000'
-"$profdata" merge --text --sparse "$counts"/*.profraw | awk "$often" > "$counts/often.txt"
+"$profdata" merge --text --sparse "${inputs[@]}" | awk "$often" > "$counts/often.txt"
 "$profdata" merge -o "$counts/often.profdata" "$counts/often.txt"
 gzip -9 -n -c "$counts/often.profdata" > benches/release.profdata.gz
 rm -rf "$target"

@@ -99,10 +99,6 @@ impl Problems {
         self.0.push(Problem { code, origin, key, message });
     }
 
-    pub(super) fn has_invalid_value(&self, key: &str) -> bool {
-        self.iter().any(|problem| problem.code == ProblemCode::InvalidValue && problem.key.as_deref() == Some(key))
-    }
-
     /// `value` when nothing is wrong.
     pub(super) fn or<T>(self, value: T) -> Result<T, Self> {
         if self.0.is_empty() { Ok(value) } else { Err(self) }

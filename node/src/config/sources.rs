@@ -1,6 +1,5 @@
 //! Reads the three sources into one draft: file, then environment, then flags. Values are not judged here.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
@@ -79,7 +78,7 @@ fn set_counted(path: &str, amount: Option<i64>, origin: Origin, draft: &mut Draf
 }
 
 fn unknown_key(path: &str, origin: &Origin, problems: &mut Problems) {
-    let keys = nearest(path);
+    let keys = nearest(&path.to_lowercase());
     let hint = if keys.is_empty() { String::new() } else { format!("; did you mean {}?", keys.join(" or ")) };
     let message = format!("unknown key {path}{hint}");
     problems.add(ProblemCode::UnknownKey, origin, Some(path), message);
@@ -87,11 +86,12 @@ fn unknown_key(path: &str, origin: &Origin, problems: &mut Problems) {
 
 /// The message for a name at the top level of a file that is no section. It may be a key whose section header was forgotten.
 fn not_a_section(name: &str) -> String {
-    let headers: Vec<_> = sections_with(name).map(|section| format!("[{section}]")).collect();
+    let lowercase = name.to_lowercase();
+    let headers: Vec<_> = sections_with(&lowercase).map(|section| format!("[{section}]")).collect();
     if !headers.is_empty() {
-        return format!("the key {name} needs a section; move it below {}", headers.join(" or "));
+        return format!("the key {lowercase} needs a section; move it below {}", headers.join(" or "));
     }
-    let hint = nearest_section(name).map(|known| format!("; did you mean [{known}]?")).unwrap_or_default();
+    let hint = nearest_section(&lowercase).map(|known| format!("; did you mean [{known}]?")).unwrap_or_default();
     format!("unknown section [{name}]{hint}")
 }
 
@@ -132,38 +132,35 @@ impl SourceFile<'_> {
                     let amount = text.and_then(|text| text.trim().parse().ok());
                     set_counted(&path, amount, origin, draft, problems);
                 }
-                Some(known) => set_value(known, value.get_ref(), origin, draft, problems),
+                Some(known) => draft.set(known, raw(value.get_ref()), origin),
             }
         }
     }
 }
 
-fn set_value(key: &'static str, value: &DeValue<'_>, origin: Origin, draft: &mut Draft, problems: &mut Problems) {
-    match raw(value) {
-        Some(raw) => draft.set(key, raw, origin),
-        None => {
-            let message = format!("{key} can't be a {} of this form", value.type_str());
-            problems.add(ProblemCode::InvalidValue, &origin, Some(key), message);
+fn raw(value: &DeValue<'_>) -> Raw {
+    let read = match value {
+        DeValue::String(text) => Ok(Raw::Text(text.to_string())),
+        DeValue::Integer(number) => {
+            i64::from_str_radix(number.as_str(), number.radix()).map(Raw::Integer).map_err(|_| number.to_string())
         }
-    }
-}
-
-fn raw(value: &DeValue<'_>) -> Option<Raw> {
-    match value {
-        DeValue::String(text) => Some(Raw::Text(text.to_string())),
-        DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix()).ok().map(Raw::Integer),
-        DeValue::Float(number) => number.as_str().parse().ok().map(Raw::Float),
+        DeValue::Float(number) => number.as_str().parse().map(Raw::Float).map_err(|_| number.to_string()),
         DeValue::Array(items) => {
-            let items = items.iter().map(|item| item.get_ref().as_str().map(str::to_owned));
-            items.collect::<Option<_>>().map(Raw::List)
+            let items = items.iter().zip(1..).map(|(item, number)| match item.get_ref().as_str() {
+                Some(text) => Ok(text.to_owned()),
+                None => Err(format!("a list whose item {number} is not a string")),
+            });
+            items.collect::<Result<_, _>>().map(Raw::List)
         }
         DeValue::Table(entries) => {
-            let entry = |(key, value): (&Spanned<_>, &Spanned<DeValue<'_>>)| {
-                let key: &std::borrow::Cow<'_, str> = key.get_ref();
-                Some((key.to_string(), value.get_ref().as_str()?.to_owned()))
-            };
-            entries.iter().map(entry).collect::<Option<BTreeMap<_, _>>>().map(Raw::Table)
+            let entries = entries.iter().map(|(key, value)| match value.get_ref().as_str() {
+                Some(text) => Ok((key.get_ref().to_string(), text.to_owned())),
+                None => Err(format!("a table whose value for {:?} is not a string", key.get_ref())),
+            });
+            entries.collect::<Result<_, _>>().map(Raw::Table)
         }
-        DeValue::Boolean(_) | DeValue::Datetime(_) => None,
-    }
+        DeValue::Boolean(value) => Err(format!("the boolean {value}")),
+        DeValue::Datetime(value) => Err(format!("the date or time {value}")),
+    };
+    read.unwrap_or_else(Raw::Unsupported)
 }

@@ -185,6 +185,41 @@ fn an_invalid_value_causes_no_conflict_with_its_default() {
 }
 
 #[test]
+fn an_insecure_issuer_does_not_hide_a_missing_key() {
+    assert_eq!(codes("[oidc]\nissuer = 'http://id.example.com'\n"), ["config_invalid_value", "config_conflict"]);
+}
+
+#[test]
+fn every_key_says_what_it_expects_instead_of_a_boolean() {
+    for key in KEYS {
+        let text = format!("{} = true", key.path);
+        assert_eq!(codes(&text), ["config_invalid_value"], "{text}");
+        let problem = parse(&text).unwrap_err().to_string();
+        assert!(problem.contains(" must be ") && problem.contains(", not the boolean true"), "{problem}");
+    }
+}
+
+#[test]
+fn errors_name_the_cause_of_common_mistakes() {
+    for (text, cause) in [
+        ("cluster.seeds = ['a:1', 7710]", "must be a list of strings, not a list whose item 2 is not a string"),
+        ("node.labels = { zone = 'a', rack = 4 }", "not a table whose value for \"rack\" is not a string"),
+        ("lease.ttl = 00:00:10", "not the date or time 00:00:10"),
+        ("cluster.expect = 99999999999999999999", "from 1 to 7, not 99999999999999999999"),
+        ("node.advertise = '0.0.0.0:7710'", "an address that other nodes can connect to"),
+        ("node.advertise = '[::]:7710'", "an address that other nodes can connect to"),
+        ("cluster.expect = 3.0", "from 1 to 7, not 3.0"),
+        ("log.format = true", "must be \"text\" or \"json\""),
+        ("http.bind = 7711", "must be an address such as"),
+        ("node.DATA_DIR = '/data'", "did you mean node.data_dir?"),
+        ("[NODE]", "did you mean [node]?"),
+    ] {
+        let problem = parse(text).unwrap_err().to_string();
+        assert!(problem.contains(cause), "{problem}");
+    }
+}
+
+#[test]
 fn whatever_labels_and_slots_pass_here_pass_in_the_ledger() {
     let long = "x".repeat(256);
     let text =

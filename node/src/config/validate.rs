@@ -33,7 +33,7 @@ const RUN_AS_MAX: usize = 64;
 
 /// Builds the configuration. What could not be read has its default in the result, and a problem beside it.
 pub(super) fn build(draft: &Draft, problems: &mut Problems) -> Config {
-    let mut reader = Reader { draft, problems };
+    let mut reader = Reader { draft, problems, unreadable: Vec::new() };
     let node = reader.node();
     let config = Config {
         cluster: reader.cluster(),
@@ -67,6 +67,8 @@ const DAY: Duration = Duration::from_secs(86_400);
 struct Reader<'a> {
     draft: &'a Draft,
     problems: &'a mut Problems,
+    /// Keys whose values could not be read. The result treats them as not set.
+    unreadable: Vec<&'static str>,
 }
 
 impl Reader<'_> {
@@ -82,7 +84,7 @@ impl Reader<'_> {
                 other => other,
             })),
             bind: self.address("node.bind", "127.0.0.1:7710"),
-            advertise: self.host_and_port("node.advertise"),
+            advertise: self.optional("node.advertise", advertised_address),
             stop_deadline: self.duration("node.stop_deadline", "30s", Duration::ZERO..=DAY),
             labels,
         }
@@ -195,9 +197,9 @@ impl Reader<'_> {
     }
 
     fn log(&mut self) -> LogConfig {
-        let format = self.read("log.format", "text", |raw| match value::text(raw)?.as_str() {
-            "text" => Ok(LogFormat::Text),
-            "json" => Ok(LogFormat::Json),
+        let format = self.read("log.format", "text", |raw| match value::text(raw).as_deref() {
+            Ok("text") => Ok(LogFormat::Text),
+            Ok("json") => Ok(LogFormat::Json),
             _ => Err("\"text\" or \"json\""),
         });
         let filter = self.read("log.filter", "info", |raw| {
@@ -222,7 +224,8 @@ impl Reader<'_> {
             Ok(value) => Some(value),
             Err(expected) => {
                 let message = format!("{key} must be {expected}, not {}", written(&setting.raw));
-                self.problem(ProblemCode::InvalidValue, key, message);
+                self.invalid(key, message);
+                self.unreadable.push(key);
                 None
             }
         }
@@ -263,14 +266,8 @@ impl Reader<'_> {
     }
 
     fn address(&mut self, key: &'static str, default: &str) -> SocketAddr {
-        self.read(key, default, |raw| value::text(raw)?.parse().map_err(|_| "an address such as \"127.0.0.1:7710\""))
-    }
-
-    fn host_and_port(&mut self, key: &'static str) -> Option<String> {
-        self.optional(key, |raw| match value::text(raw) {
-            Ok(text) if is_host_and_port(&text) => Ok(text),
-            _ => Err("of the form host:port"),
-        })
+        let parse = |raw: &Raw| value::text(raw).ok()?.parse().ok();
+        self.read(key, default, |raw| parse(raw).ok_or("an address such as \"127.0.0.1:7710\""))
     }
 
     fn check_name(&mut self, key: &'static str, name: &str) {
@@ -325,6 +322,14 @@ fn cgroup(raw: &Raw) -> Result<PathBuf, Expected> {
     if plain && path.is_absolute() && path.components().count() > 1 { Ok(path) } else { Err(expected) }
 }
 
+fn advertised_address(raw: &Raw) -> Result<String, Expected> {
+    let text = value::text(raw).ok().filter(|text| is_host_and_port(text)).ok_or("of the form host:port")?;
+    if text.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified()) {
+        return Err("an address that other nodes can connect to, such as \"10.0.0.1:7710\"");
+    }
+    Ok(text)
+}
+
 fn is_host_and_port(text: &str) -> bool {
     let Some((host, port)) = text.rsplit_once(':') else {
         return false;
@@ -345,8 +350,9 @@ fn written(raw: &Raw) -> String {
     match raw {
         Raw::Text(text) => format!("{text:?}"),
         Raw::Integer(number) => number.to_string(),
-        Raw::Float(number) => number.to_string(),
+        Raw::Float(number) => format!("{number:?}"),
         Raw::List(_) => "a list".to_owned(),
         Raw::Table(_) => "a table".to_owned(),
+        Raw::Unsupported(description) => description.clone(),
     }
 }

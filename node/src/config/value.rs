@@ -18,6 +18,8 @@ pub(super) enum Raw {
     Float(f64),
     List(Vec<String>),
     Table(BTreeMap<String, String>),
+    /// A TOML value that no key accepts, described for an error message.
+    Unsupported(String),
 }
 
 /// A value and where it was set.

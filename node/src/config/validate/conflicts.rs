@@ -43,10 +43,10 @@ impl Reader<'_> {
 
     /// Reports that `key` contradicts `others`. The report points to the first of these keys that is set.
     ///
-    /// Reports nothing if one of the values is invalid, because the check may have seen the default in its place.
+    /// Reports nothing if one of the values could not be read, because the check has seen the default in its place.
     pub(super) fn report_conflict(&mut self, key: &str, others: &[&str], mut message: String) {
         let mut keys = std::iter::once(key).chain(others.iter().copied());
-        if keys.clone().any(|key| self.problems.has_invalid_value(key)) {
+        if keys.clone().any(|key| self.unreadable.contains(&key)) {
             return;
         }
         let set = keys.find(|key| self.draft.settings.contains_key(*key)).unwrap_or(key);

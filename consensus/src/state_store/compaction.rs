@@ -54,7 +54,8 @@ fn table_bytes(path: &Path) -> u64 {
 fn options(flushes: u64) -> [(&'static str, String); 4] {
     let numbers = [
         ("level0_file_num_compaction_trigger", flushes),
-        // RocksDB also compacts as soon as the waiting files are larger than the first level may be.
+        // RocksDB also compacts as soon as the waiting files are larger than the first level may be. Records that a file's range
+        // deletions cover count toward its size. So with busy retention, a compaction begins after about two thirds of `flushes`.
         ("max_bytes_for_level_base", flushes * FLUSH_BYTES),
         ("level0_slowdown_writes_trigger", flushes + SLOWDOWN_MARGIN),
         ("level0_stop_writes_trigger", flushes + STOP_MARGIN),

@@ -11,7 +11,7 @@ use quorla_ledger::{Change, Changes};
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
-use super::deletions::{RANGES_PER_FLUSH, delete_ranges};
+use super::deletions::{RANGES_PER_FLUSH, delete_ranges, skip_unstored_jobs};
 use super::first_keys::FirstKeys;
 use super::{StateError, StateOptions, compaction};
 use crate::codec;
@@ -113,7 +113,7 @@ impl StateDb {
             return Ok(());
         }
         self.write_and_clear(&mut collected)?;
-        // New views need the lock, and should not wait for this write.
+        // New views need the lock, and should not wait for this write. They write nothing meanwhile: `collected` stays empty.
         drop(collected);
         self.write(changes, Some(applied_change))
     }
@@ -143,7 +143,8 @@ impl StateDb {
         let mut batch = WriteBatch::with_capacity_bytes(bytes);
         let mut whole = Vec::new();
         let mut sorted = changes.sorted().collect();
-        let checked = delete_ranges(self.rocks(), self.group, &mut sorted, &mut batch);
+        let checked = skip_unstored_jobs(self.rocks(), self.group, &mut sorted)
+            .and_then(|()| delete_ranges(self.rocks(), self.group, &mut sorted, &mut batch));
         for (key, value) in sorted.into_iter().chain(one_more) {
             keys::write_state(&mut whole, self.group, key);
             match value {

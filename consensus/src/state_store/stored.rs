@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use quorla_ledger::tables::Key;
 use quorla_ledger::{Changes, Records};
-use rocksdb::DB;
+use rocksdb::{DB, Direction};
 
 use super::newest_requests::NewestRequests;
 use super::walk::{Span, try_walk};
@@ -56,7 +56,7 @@ impl<'a> StoredRecords<'a> {
         let span = Span::of(&[]).from(keys[0]).below(Some(&after_last));
         let Some(options) = span.options(self.group) else { return values };
         let mut steps = 0;
-        let walked = try_walk(self.rocks, options, SKIPPED_KEYS_MAX, |stored, value| {
+        let walked = try_walk(self.rocks, options, Direction::Forward, SKIPPED_KEYS_MAX, |stored, value| {
             while let Some(key) = keys.get(values.len()).filter(|key| key.as_slice() <= stored) {
                 values.push((key.as_slice() == stored).then(|| value.to_vec()));
             }

@@ -44,6 +44,8 @@ struct Seen {
     key: Option<BackupKey>,
     /// The backups of this cluster's generation.
     own: Vec<Known>,
+    /// The newest backup before the lists were last read. A target can become empty, for example if its disk is unmounted.
+    previous: Option<Known>,
 }
 
 impl Schedule {
@@ -78,7 +80,7 @@ impl Schedule {
                 }
                 Err(error) => {
                     // The metrics still show the age of the newest backup while new ones fail.
-                    if let Some(newest) = seen.own.iter().max_by_key(|backup| backup.made_ms) {
+                    if let Some(newest) = seen.newest() {
                         newest.show();
                     }
                     metrics::count_backup(false);
@@ -152,6 +154,11 @@ impl Known {
 }
 
 impl Seen {
+    /// The newest backup in the target, or the last one seen if all are gone.
+    fn newest(&self) -> Option<Known> {
+        self.own.iter().max_by_key(|backup| backup.made_ms).copied().or(self.previous)
+    }
+
     /// Reads the lists where others are there than before, and gives the first reason why one can't be read.
     async fn renew(
         &mut self,
@@ -164,7 +171,12 @@ impl Seen {
         }
         let Listed { backups, unreadable } = vault.backups().await?;
         let own = backups.iter().filter(|backup| is_own(backup)).map(Known::of).collect();
-        *self = Self { names: unreadable.is_empty().then_some(names), key: vault.key.clone(), own };
+        *self = Self {
+            names: unreadable.is_empty().then_some(names),
+            key: vault.key.clone(),
+            own,
+            previous: self.newest(),
+        };
         Ok(unreadable.into_iter().next())
     }
 }
@@ -203,6 +215,16 @@ mod tests {
         vault.write(&place, first.write(None)).await.unwrap();
         assert!(seen.renew(&vault, |_| true).await.unwrap().is_none());
         assert_eq!(seen.own.len(), 2);
+    }
+
+    #[tokio::test]
+    async fn the_newest_backup_is_remembered_when_the_target_becomes_empty() {
+        let vault = Vault::over(Arc::new(InMemory::new()), None);
+        let made = Known { made_ms: 1, bytes: 5 };
+        let mut seen = Seen { own: vec![made], ..Seen::default() };
+        seen.renew(&vault, |_| true).await.unwrap();
+        assert_eq!(seen.own, [], "so a new backup is due");
+        assert_eq!(seen.newest(), Some(made));
     }
 
     fn check(made_ms: &[u64], now_ms: u64, expected: Option<u64>) {

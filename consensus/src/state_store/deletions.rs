@@ -18,7 +18,7 @@ pub(super) const RANGES_PER_FLUSH: &str = "memtable_max_range_deletions=256";
 const TABLES: [Table; 4] = [Table::EndedAt, Table::Ended, Table::Tails, Table::Requests];
 /// A range replaces at least this many markers, because each range makes reads a little slower.
 const RANGE_KEYS_MIN: usize = 256;
-/// Searching for the newest stored live job costs about as much as dozens of markers, so it needs at least this many ended jobs.
+/// The search for the newest stored live job reads every level of the database, so it is only done if this many jobs have ended.
 const ENDED_JOBS_MIN: usize = 256;
 /// A check gives up after this many markers and old versions in a row.
 const SKIPPED_KEYS_MAX: u64 = 1_024;

@@ -53,6 +53,11 @@ struct Record {
 }
 
 impl Record {
+    /// The first byte of the key, which names its table.
+    fn tag(&self) -> usize {
+        usize::from(self.key_prefix.to_be_bytes()[0])
+    }
+
     fn key<'b>(&self, buffer: &'b [u8]) -> &'b [u8] {
         &buffer[self.start..][..wide(self.key_bytes)]
     }
@@ -134,17 +139,21 @@ impl Changes {
 
     /// The changes of one table, in the order of [`Self::iter`].
     pub fn of_table(&self, table: Table) -> impl Iterator<Item = Change<'_>> {
-        let records = self.records.iter().filter(move |record| record.key_prefix.to_be_bytes()[0] == table as u8);
+        let records = self.records.iter().filter(move |record| record.tag() == table as usize);
         records.map(|record| record.change(&self.buffer))
     }
 
     /// All changes, in key order. Each call sorts them again.
     pub fn sorted(&self) -> impl Iterator<Item = Change<'_>> {
         let buffer = self.buffer.as_slice();
-        let mut records = self.records.clone();
-        records.sort_unstable_by(|one, other| {
-            one.key_prefix.cmp(&other.key_prefix).then_with(|| one.key(buffer).cmp(other.key(buffer)))
-        });
+        let mut records = self.records_by_table();
+        // Most keys contain an id, and ids begin with their time. So the keys of one table often arrive in long sorted runs,
+        // which the stable sort only has to merge.
+        for table in records.chunk_by_mut(|one, next| one.tag() == next.tag()) {
+            table.sort_by(|one, other| {
+                one.key_prefix.cmp(&other.key_prefix).then_with(|| one.key(buffer).cmp(other.key(buffer)))
+            });
+        }
         records.into_iter().map(move |record| record.change(buffer))
     }
 
@@ -161,6 +170,24 @@ impl Changes {
     /// The memory in use. Besides [`Self::bytes`], that is the index, and changes that were replaced.
     pub const fn memory_bytes(&self) -> usize {
         self.buffer.len() + self.records.len() * INDEX_BYTES
+    }
+
+    /// A counting sort by [`Record::tag`]. The records of one table keep their order.
+    fn records_by_table(&self) -> Vec<Record> {
+        let mut counts = [0_u32; 1 << u8::BITS];
+        self.records.iter().for_each(|record| counts[record.tag()] += 1);
+        let mut end = 0;
+        let mut next_positions = counts.map(|count| {
+            end += count;
+            end - count
+        });
+        let mut grouped = self.records.clone();
+        for record in &self.records {
+            let position = &mut next_positions[record.tag()];
+            grouped[wide(*position)] = *record;
+            *position += 1;
+        }
+        grouped
     }
 
     /// Indexes the change that reaches from `start` to the end of the buffer.
@@ -270,6 +297,13 @@ mod tests {
             assert!(changes.iter().eq(expected), "after {byte} rewrites");
             assert!(expected.iter().all(|(key, value)| changes.find(key) == Some(*value)), "after {byte} rewrites");
         }
+    }
+
+    #[test]
+    fn keys_are_sorted_whatever_their_first_byte_is() {
+        let keys: [&[u8]; 6] = [b"", b"\0", b"\0a", b"Q", b"\xff", b"\xffa"];
+        let changes: Changes = keys.iter().rev().map(|key| (key, Some(b""))).collect();
+        assert_eq!(Vec::from_iter(changes.sorted().map(|(key, _)| key)), keys);
     }
 
     #[test]

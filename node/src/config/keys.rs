@@ -115,11 +115,13 @@ pub(super) fn known(path: &str) -> Option<&'static str> {
     KEYS.iter().map(|key| key.path).find(|known| *known == path)
 }
 
-/// The name of a counted resource that `path` sets, such as `gpu`. A name that is one letter away from a key of the section is
-/// a misspelt key.
-pub(super) fn counted_resource(path: &str) -> Option<&str> {
-    let name = path.strip_prefix("resources.")?;
-    let is_near = |known: &str| name.len() > 3 && strsim::damerau_levenshtein(known, path) == 1;
+/// The lowercase name of a counted resource that `path` sets, such as `gpu`. A name that differs from a key of the
+/// section only in case, or in one letter, is a misspelt key.
+pub(super) fn counted_resource(path: &str) -> Option<String> {
+    let name = path.strip_prefix("resources.")?.to_lowercase();
+    // `gpu` is one letter away from `cpu`.
+    let typos_max = usize::from(name.len() > 3);
+    let is_near = |known: &str| strsim::damerau_levenshtein(known, &path.to_lowercase()) <= typos_max;
     (!KEYS.iter().any(|key| is_near(key.path))).then_some(name)
 }
 

@@ -67,8 +67,16 @@ fn set_text(path: &str, value: &str, origin: Origin, draft: &mut Draft, problems
 
 /// Takes in a counted resource. It is all that a section may have beside its keys.
 fn set_counted(path: &str, amount: Option<i64>, origin: Origin, draft: &mut Draft, problems: &mut Problems) {
-    match (counted_resource(path), amount) {
-        (Some(name), Some(amount)) => drop(draft.counted_resources.insert(name.to_owned(), (amount, origin))),
+    match (counted_resource(path).as_deref(), amount) {
+        (Some(name), Some(amount)) => {
+            let replaced = draft.counted_resources.insert(name.to_owned(), (amount, origin.clone()));
+            if let Some((_, Origin::File { line, .. })) = replaced
+                && matches!(origin, Origin::File { .. })
+            {
+                let message = format!("{path} is also set in line {line}; names of resources ignore case");
+                problems.add(ProblemCode::Conflict, &origin, Some(path), message);
+            }
+        }
         (Some("gpu"), None) => {
             let message = format!("{path} must be a whole number, such as 4");
             problems.add(ProblemCode::InvalidValue, &origin, Some(path), message);

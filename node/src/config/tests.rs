@@ -212,6 +212,10 @@ fn errors_name_the_cause_of_common_mistakes() {
         ("log.format = true", "must be \"text\" or \"json\""),
         ("http.bind = 7711", "must be an address such as"),
         ("node.DATA_DIR = '/data'", "did you mean node.data_dir?"),
+        ("resources.CPU = 4", "did you mean resources.cpu?"),
+        ("resources.MEMROY = 4", "did you mean resources.memory?"),
+        ("resources.RUN_AS_DEFAULT = '1000'", "did you mean resources.run_as_default?"),
+        ("resources.GPU = 2\nresources.gpu = 3", "resources.gpu is also set in line 1"),
         ("[NODE]", "did you mean [node]?"),
     ] {
         let problem = parse(text).unwrap_err().to_string();

@@ -174,7 +174,7 @@ impl Reader<'_> {
             let path = format!("resources.{name}");
             let checked = format!("{name}={amount}").parse::<CountedResources>().map_err(|error| error.to_string());
             match checked.and_then(|_| u32::try_from(*amount).map_err(|error| error.to_string())) {
-                Ok(amount) => drop(all.insert(name.to_lowercase(), amount)),
+                Ok(amount) => drop(all.insert(name.clone(), amount)),
                 Err(reason) => {
                     self.problems.add(ProblemCode::InvalidValue, origin, Some(&path), format!("{path}: {reason}"));
                 }

@@ -201,6 +201,7 @@ groups:
             Run `quorla doctor --config /etc/quorla/cluster.toml` on its machine: it shows the reason.
             `quorla cluster ca` shows when the certificate expires.
       # For backups every day (`backup.every`). If yours are less frequent, increase the number of days.
+      # A new leader that finds no backup counts from its first failure. QuorlaBackupsFail fires much earlier then.
       - alert: QuorlaBackupIsOld
         expr: max by (job) (quorla_backup_age_seconds) > 2 * 86400
         labels: {severity: critical}

@@ -124,14 +124,28 @@ async fn whoever_leads_backs_up_what_it_leads() {
         std::fs::remove_dir_all(&target).is_ok() && std::fs::write(&target, "a file").is_ok()
     })
     .await;
-    let http = trial.cluster.nodes()[second].ready().unwrap().http.clone();
+    wait_for_old_backup(&trial, second).await;
+    trial.stop().await;
+}
+
+#[tokio::test]
+async fn the_backups_age_rises_on_a_leader_that_could_never_read_the_target() {
+    let not_a_directory = tempfile::NamedTempFile::new().unwrap();
+    let mut settings = settings(1);
+    settings.configuration = format!("[backup]\ntarget = {:?}\nevery = \"1s\"\n", text(not_a_directory.path()));
+    let trial = Trial::start(settings).await;
+    wait_for_old_backup(&trial, 0).await;
+    trial.stop().await;
+}
+
+async fn wait_for_old_backup(trial: &Trial, leader: usize) {
+    let http = trial.cluster.nodes()[leader].ready().unwrap().http.clone();
     eventually("the newest backup gets older while no new one is made", async || {
         let exposed = http::get(&http, "/metrics").await?.body;
         let age = exposed.lines().find_map(|line| line.strip_prefix("quorla_backup_age_seconds "))?;
         (age.parse::<f64>().unwrap() > 5.0).then_some(())
     })
     .await;
-    trial.stop().await;
 }
 
 #[tokio::test]

@@ -46,6 +46,8 @@ struct Seen {
     own: Vec<Known>,
     /// The newest backup before the lists were last read. A target can become empty, for example if its disk is unmounted.
     previous: Option<Known>,
+    /// When a backup first failed while none had been seen.
+    first_failure_ms: Option<u64>,
 }
 
 impl Schedule {
@@ -79,10 +81,7 @@ impl Schedule {
                     self.readiness.warn(WARNING, warning);
                 }
                 Err(error) => {
-                    // The metrics still show the age of the newest backup while new ones fail.
-                    if let Some(newest) = seen.newest() {
-                        newest.show();
-                    }
+                    seen.show_after_failure();
                     metrics::count_backup(false);
                     tracing::error!(%error, to = %self.target, "the ledger is not backed up; it is tried again");
                     self.readiness.warn(WARNING, Some(format!("the ledger is not backed up: {error}")));
@@ -159,6 +158,16 @@ impl Seen {
         self.own.iter().max_by_key(|backup| backup.made_ms).copied().or(self.previous)
     }
 
+    /// Keeps the age metric rising, so that its alert fires. Without a known backup, it counts from the first failure.
+    fn show_after_failure(&mut self) {
+        if let Some(newest) = self.newest() {
+            return newest.show();
+        }
+        let now_ms = SystemClock.wall_ms();
+        let since_ms = *self.first_failure_ms.get_or_insert(now_ms);
+        metrics::set_backup(Duration::from_millis(now_ms.saturating_sub(since_ms)), 0);
+    }
+
     /// Reads the lists where others are there than before, and gives the first reason why one can't be read.
     async fn renew(
         &mut self,
@@ -176,6 +185,7 @@ impl Seen {
             key: vault.key.clone(),
             own,
             previous: self.newest(),
+            first_failure_ms: self.first_failure_ms,
         };
         Ok(unreadable.into_iter().next())
     }

@@ -10,7 +10,11 @@ const MADE: &str = "quorla_backups_total";
 const FAILURES: &str = "quorla_backup_failures_total";
 
 pub(super) fn describe() {
-    describe_gauge!(AGE, "On the leader, where backups are configured: the age of the newest one; 0 elsewhere.");
+    describe_gauge!(
+        AGE,
+        "On the leader, where backups are configured: the age of the newest one or, if it has seen none, the time \
+         since its first failure; 0 elsewhere."
+    );
     describe_gauge!(SIZE, "On the leader, where backups are configured: the size of the newest one.");
     for (name, help) in
         [(MADE, "Backups that this node made as leader."), (FAILURES, "Backups that failed here; each is tried again.")]

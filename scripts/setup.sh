@@ -166,5 +166,7 @@ if [ "${1:-}" != program ]; then
     want_nextest
     want_promtool
 fi
-environment >"$tools/env.sh.new"
-cmp -s "$tools/env.sh.new" "$tools/env.sh" && rm "$tools/env.sh.new" || mv "$tools/env.sh.new" "$tools/env.sh"
+# Several calls of make may run this at the same time.
+new=$tools/env.sh.$$
+environment >"$new"
+cmp -s "$new" "$tools/env.sh" && rm "$new" || mv "$new" "$tools/env.sh"

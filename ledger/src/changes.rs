@@ -147,8 +147,8 @@ impl Changes {
     pub fn sorted(&self) -> impl Iterator<Item = Change<'_>> {
         let buffer = self.buffer.as_slice();
         let mut records = self.records_by_table();
-        // Most keys contain an id, and ids begin with their time. So the keys of one table often arrive in long sorted runs,
-        // which the stable sort only has to merge.
+        // Most keys contain an id, and ids begin with their time. So the keys of one table often arrive in long
+        // sorted runs, which the stable sort only has to merge.
         for table in records.chunk_by_mut(|one, next| one.tag() == next.tag()) {
             table.sort_by(|one, other| {
                 one.key_prefix.cmp(&other.key_prefix).then_with(|| one.key(buffer).cmp(other.key(buffer)))

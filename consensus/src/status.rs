@@ -68,6 +68,8 @@ pub struct Status {
     pub snapshot_index: Option<u64>,
     /// Who votes.
     pub voters: Vec<Peer>,
+    /// The Raft ids of the voters whose promotion is not known to be complete.
+    pub pending_voters: Vec<u64>,
     /// Who only receives.
     pub learners: Vec<Peer>,
     /// Whether the membership is between two configurations.

@@ -34,6 +34,7 @@ pub(super) fn take(consensus: &Consensus, metrics: &RaftMetrics, progress: Vec<M
         purged_index: metrics.purged.map(|log_id| log_id.index),
         snapshot_index: metrics.snapshot.map(|log_id| log_id.index),
         voters: voting,
+        pending_voters: pending_voters(metrics),
         learners: learning,
         is_joint,
         is_settled: !is_joint && metrics.membership_config.log_id().as_ref() <= committed,
@@ -44,6 +45,14 @@ pub(super) fn take(consensus: &Consensus, metrics: &RaftMetrics, progress: Vec<M
         content_hash: consensus.state().content_hash().borrow().clone(),
         clock_skews,
     }
+}
+
+/// A promotion takes two entries: the first has the old and the new set of voters, the second only the new one. It is complete
+/// when the second is committed.
+fn pending_voters(metrics: &RaftMetrics) -> Vec<u64> {
+    let committed = metrics.committed_membership_config.membership().get_joint_config();
+    let is_pending = |raft_id: &u64| committed.first().is_some_and(|voters| !voters.contains(raft_id));
+    metrics.membership_config.voter_ids().filter(is_pending).collect()
 }
 
 fn role(metrics: &RaftMetrics) -> Role {

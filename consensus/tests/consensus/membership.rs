@@ -159,6 +159,7 @@ async fn a_change_that_its_leader_left_half_done_is_ended_by_the_next() {
     let others: Vec<[u8; 32]> = (0..5).filter(|other| ![leader, heir].contains(other)).map(key).collect();
     cluster.network.partition(&[key(leader), key(heir)], &others);
     let proposer = cluster.node(leader).consensus.clone();
+    let promoted: Vec<u64> = learners.iter().copied().collect();
     let proposed = tokio::spawn(async move { proposer.promote(learners).await });
     let mut status = cluster.node(heir).consensus.status();
     tokio::time::timeout(PATIENCE, status.wait_for(|status| status.is_joint)).await.unwrap().unwrap();
@@ -167,6 +168,10 @@ async fn a_change_that_its_leader_left_half_done_is_ended_by_the_next() {
     cluster.network.heal();
     let next = cluster.leader().await;
     assert!(next.status().is_joint);
+    let mut status = next.consensus.status();
+    let committed = status.wait_for(|status| status.is_leader() && status.committed_index == status.last_log_index);
+    let pending = tokio::time::timeout(PATIENCE, committed).await.unwrap().unwrap().pending_voters.clone();
+    assert_eq!(pending, promoted, "the first half of the change does not complete a promotion");
     // First its own term must commit what it found.
     let settled = async {
         while next.consensus.settle().await.is_err() {
@@ -174,8 +179,8 @@ async fn a_change_that_its_leader_left_half_done_is_ended_by_the_next() {
         }
     };
     tokio::time::timeout(PATIENCE, settled).await.expect("it ends the change");
-    let mut status = next.consensus.status();
-    let settled = status.wait_for(|status| !status.is_joint && status.voters.len() == 5);
+    let settled =
+        status.wait_for(|status| status.is_settled && status.voters.len() == 5 && status.pending_voters.is_empty());
     tokio::time::timeout(PATIENCE, settled).await.unwrap().unwrap();
     cluster.stop_all().await;
 }

@@ -38,7 +38,11 @@ impl Dispatch {
         NodeView {
             name: record.name.clone(),
             key: key.to_string(),
-            role: role(record, status),
+            role: match voice {
+                _ if !record.up => NodeRole::Gone,
+                Some(member) => role(member, status),
+                None => NodeRole::Worker,
+            },
             raft_id: voice.map(|peer| peer.raft_id),
             address: gossiped.as_ref().map(|member| member.address.clone()),
             http_address: match said {
@@ -86,17 +90,35 @@ fn member_of<'s>(record: &NodeRecord, status: &'s Status) -> Option<&'s Peer> {
     status.members().filter(|peer| peer.node_key == record.key.0).max_by_key(|peer| peer.raft_id)
 }
 
-/// What that storage does: a former one may still have a vote that nobody can cast.
-fn role(record: &NodeRecord, status: &Status) -> NodeRole {
-    let leads = |peer: &Peer| status.leader.as_ref().is_some_and(|leader| leader.raft_id == peer.raft_id);
-    let votes = |peer: &Peer| status.voters.iter().any(|voter| voter.raft_id == peer.raft_id);
-    let stands = |peer: &Peer| status.role == Role::Candidate && status.raft_id == peer.raft_id;
-    match member_of(record, status) {
-        _ if !record.up => NodeRole::Gone,
-        Some(peer) if leads(peer) => NodeRole::Leader,
-        Some(peer) if stands(peer) => NodeRole::Candidate,
-        Some(peer) if votes(peer) => NodeRole::Follower,
-        Some(_) => NodeRole::Learner,
-        None => NodeRole::Worker,
+/// The role of a member of the group.
+///
+/// A new voter is shown as a learner until its promotion is complete, because it can't make up for a lost voter before then.
+/// Without a leader, a restarted node can't tell which promotions are complete, so it shows all voters.
+fn role(member: &Peer, status: &Status) -> NodeRole {
+    let raft_id = member.raft_id;
+    match &status.leader {
+        Some(leader) if leader.raft_id == raft_id => NodeRole::Leader,
+        Some(_) if status.pending_voters.contains(&raft_id) => NodeRole::Learner,
+        _ if status.role == Role::Candidate && status.raft_id == raft_id => NodeRole::Candidate,
+        _ if status.voters.iter().any(|voter| voter.raft_id == raft_id) => NodeRole::Follower,
+        _ => NodeRole::Learner,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_voter_is_shown_as_a_learner_while_a_leader_promotes_it() {
+        let voters = [1, 2, 3].map(|raft_id| Peer { raft_id, node_key: [0; 32], address: String::new() });
+        let roles = |leader: Option<&Peer>, pending_voters| {
+            let status =
+                Status { leader: leader.cloned(), voters: voters.to_vec(), pending_voters, ..Status::default() };
+            voters.each_ref().map(|member| role(member, &status))
+        };
+        assert_eq!(roles(voters.first(), vec![3]), [NodeRole::Leader, NodeRole::Follower, NodeRole::Learner]);
+        assert_eq!(roles(voters.first(), vec![]), [NodeRole::Leader, NodeRole::Follower, NodeRole::Follower]);
+        assert_eq!(roles(None, vec![3]), [NodeRole::Follower; 3]);
     }
 }

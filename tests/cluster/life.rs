@@ -79,6 +79,13 @@ async fn two_leave(site: &mut Site, stay: &[usize]) {
         let name = site.machine(*position).node.name.clone();
         let terms = DrainTerms { leaves: true, deadline_ms: Some(0), ..DrainTerms::default() };
         site.client.drain_node_on(&name, terms, None).await.unwrap();
+        eventually_holds("it has no vote", async || {
+            let votes = |member: &MemberView| {
+                member.node == name && matches!(member.role, MemberRole::Leader | MemberRole::Voter)
+            };
+            site.client.members().await.is_ok_and(|view| !view.members.iter().any(votes))
+        })
+        .await;
         site.all_vote().await;
         site.client.wait_for_drained(&name, None).await.unwrap();
         site.machine(*position).node.stop().await.unwrap();

@@ -33,7 +33,10 @@ async fn voters(trial: &Trial) -> BTreeSet<String> {
 }
 
 async fn so_many_vote(trial: &Trial, count: usize) {
-    eventually_holds("as many vote as are to", async || voters(trial).await.len() == count).await;
+    eventually_holds("that many vote, and the change is complete", async || {
+        voters(trial).await.len() == count && trial.client.members().await.is_ok_and(|view| !view.is_changing)
+    })
+    .await;
 }
 
 fn name(trial: &Trial, position: usize) -> String {

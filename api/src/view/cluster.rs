@@ -19,7 +19,7 @@ pub enum NodeRole {
     Follower,
     /// Asks for votes.
     Candidate,
-    /// Holds the ledger without a vote.
+    /// Holds the ledger without a vote, or its promotion to a voter is not complete yet.
     Learner,
     /// Does work only.
     Worker,

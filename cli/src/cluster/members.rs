@@ -20,12 +20,16 @@ pub(super) async fn run(watch: &Watch, session: &Session, output: &Output) -> Re
     let look = async |output: &Output| {
         let members = connected.client.members().await?;
         output.screen()?;
-        if members.is_changing {
-            output.say("the voters are changing: do not stop any of them until this is done");
-        }
+        warn_if_changing(&members, output);
         printed(output, &document(&members), Exit::OK)
     };
     watch.run(output, look).await
+}
+
+pub(super) fn warn_if_changing(view: &MembersView, output: &Output) {
+    if view.is_changing {
+        output.say("the voters are changing: do not stop any of them until this is done");
+    }
 }
 
 pub(super) fn document(view: &MembersView) -> Document {

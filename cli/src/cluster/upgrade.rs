@@ -4,7 +4,7 @@ mod ends;
 mod plan;
 
 use clap::Subcommand;
-use quorla_client::{Client, MemberView, NodeState, NodeView};
+use quorla_client::{Client, MemberView, MembersView, NodeState, NodeView};
 
 use super::{known, node_votes};
 use crate::exit::Exit;
@@ -32,8 +32,11 @@ pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Ou
     let client = session.connect().await?.client;
     let mut status = client.status().await?;
     // Only a leader knows which nodes vote and how far they lag behind.
-    let members = if status.leader.is_some() { client.members().await?.members } else { Vec::new() };
-    mark_stopping_voters(&client, &members, &mut status.nodes).await;
+    let members = match status.leader {
+        Some(_) => client.members().await?,
+        None => MembersView { voters_wanted: 0, members: Vec::new(), is_changing: false },
+    };
+    mark_stopping_voters(&client, &members.members, &mut status.nodes).await;
     let mut plan = Plan::of(&status, &members, &Build::own());
     if let Some(next) = &plan.next {
         plan.ends = ends::on_node(&client, next, &status).await?;

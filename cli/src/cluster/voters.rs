@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::members::{document, votes};
+use super::members::{document, votes, warn_if_changing};
 use crate::dev::voters;
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -13,8 +13,10 @@ use crate::session::Session;
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster voters              how many vote, and who\n  \
     quorla cluster voters 5\n  quorla cluster voters 3 --dry-run\n\n\
     3 voters survive the loss of one, 5 the loss of two; each write waits for a majority. More nodes get a vote as \
-    soon as they have a complete copy of the ledger. A lower number takes effect at once, and nodes that lose their \
-    vote continue as learners.";
+    soon as they have a complete copy of the ledger; copying starts within half a minute. Nodes that lose their vote \
+    continue as learners.\n\n\
+    The command does not wait for the change. Before you stop a voter, run `quorla cluster voters`: it must show the new \
+    number, and must not say that the voters are changing.";
 
 pub(super) const TRANSFER_EXAMPLES: &str = "Examples:\n  quorla cluster transfer-leader\n  quorla cluster transfer-leader n2\n\n\
     Writes pause for some milliseconds. Without a name, an up-to-date voter becomes the leader; voters that are \
@@ -49,6 +51,7 @@ pub(super) async fn run(asked: Voters, session: &Session, output: &Output) -> Re
     let wanted = asked.voters.unwrap_or(view.voters_wanted);
     let voting = view.members.iter().filter(|member| votes(member)).count();
     output.say(words(voting, wanted.into(), asked.dry_run));
+    warn_if_changing(&view, output);
     printed(output, &document(&view), Exit::OK)
 }
 

@@ -61,6 +61,10 @@ fn leader(status: &ClusterStatus) -> Finding {
 
 /// How many voters may fail. Without the list of members, it is unknown whether a node that is gone had a vote.
 fn majority(status: &ClusterStatus, members: Option<&MembersView>) -> Finding {
+    if members.is_some_and(|view| view.is_changing) {
+        let remedy = "do not stop any of them until this is done; watch it: quorla cluster members --watch";
+        return Finding::warning("voters", "are changing", remedy);
+    }
     let gone = status.nodes.iter().filter(|node| node.role == NodeRole::Gone && node.raft_id.is_some());
     let names = gone.map(|node| node.name.as_str()).collect::<Vec<_>>().join(" and ");
     if members.is_some() || names.is_empty() {
@@ -303,6 +307,13 @@ mod tests {
         let view = serde_json::json!({"voters_wanted": 3, "members": members, "is_changing": false});
         let view: MembersView = serde_json::from_value(view).unwrap();
         assert_eq!((voting(&status, Some(&view)).len(), voting(&status, None).len()), (3, 2));
+    }
+
+    #[test]
+    fn no_voter_may_be_lost_while_the_voters_are_changing() {
+        let view = MembersView { voters_wanted: 3, members: Vec::new(), is_changing: true };
+        let finding = majority(&status(well(), Some("n1")), Some(&view));
+        assert_eq!((finding.state, finding.found.as_str()), (State::Warning, "are changing"));
     }
 
     #[test]

@@ -195,6 +195,7 @@ impl Cluster {
             if status.leader.is_some()
                 && self.settings.is_complete(&roles)
                 && let Ok(members) = client.members().await
+                && !members.is_changing
                 && has_all_voters(&roles, members.voters_wanted)
             {
                 return Ok(members.voters_wanted);

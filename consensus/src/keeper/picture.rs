@@ -15,8 +15,9 @@ pub(super) fn take(consensus: &Consensus, metrics: &RaftMetrics, progress: Vec<M
     let members = membership.nodes().map(|(raft_id, member)| member.peer(*raft_id));
     let (voting, learning) = members.partition(|peer| voters.contains(&peer.raft_id));
     let is_joint = membership.get_joint_config().len() > 1;
-    // A new leader has committed nothing yet, but what it has applied was committed by an earlier one.
-    let committed = metrics.cluster_committed.as_ref().max(metrics.last_applied.as_ref());
+    // A change of voters takes two entries. The first has two sets of voters, the old one first; the second has only the new one.
+    let committed = metrics.committed_membership_config.membership().get_joint_config();
+    let is_pending = |raft_id: &u64| committed.first().is_some_and(|old| !old.contains(raft_id));
     let role = role(metrics);
     let is_heard = consensus.router().route() != Route::Nowhere;
     let leader = metrics.current_leader.filter(|_| is_heard);
@@ -34,10 +35,10 @@ pub(super) fn take(consensus: &Consensus, metrics: &RaftMetrics, progress: Vec<M
         purged_index: metrics.purged.map(|log_id| log_id.index),
         snapshot_index: metrics.snapshot.map(|log_id| log_id.index),
         voters: voting,
-        pending_voters: pending_voters(metrics),
+        pending_voters: membership.voter_ids().filter(is_pending).collect(),
         learners: learning,
         is_joint,
-        is_settled: !is_joint && metrics.membership_config.log_id().as_ref() <= committed,
+        is_settled: !is_joint && membership.get_joint_config() == committed,
         progress,
         recovered: consensus.recovered(),
         queued_commands: consensus.proposer().queue.depth(),
@@ -45,14 +46,6 @@ pub(super) fn take(consensus: &Consensus, metrics: &RaftMetrics, progress: Vec<M
         content_hash: consensus.state().content_hash().borrow().clone(),
         clock_skews,
     }
-}
-
-/// A promotion takes two entries: the first has the old and the new set of voters, the second only the new one. It is complete
-/// when the second is committed.
-fn pending_voters(metrics: &RaftMetrics) -> Vec<u64> {
-    let committed = metrics.committed_membership_config.membership().get_joint_config();
-    let is_pending = |raft_id: &u64| committed.first().is_some_and(|voters| !voters.contains(raft_id));
-    metrics.membership_config.voter_ids().filter(is_pending).collect()
 }
 
 fn role(metrics: &RaftMetrics) -> Role {

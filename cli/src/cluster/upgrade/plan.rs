@@ -1,6 +1,6 @@
 //! Computes the upgrade plan from the cluster's status and the version of this program. Pure.
 
-use quorla_client::{ClusterStatus, MemberView, NodeDisk, NodeRole, NodeView};
+use quorla_client::{ClusterStatus, MemberView, MembersView, NodeDisk, NodeRole, NodeView};
 use serde::Serialize;
 
 use crate::cluster::members::{spare_voters, votes};
@@ -66,7 +66,7 @@ impl Step {
 }
 
 impl Plan {
-    pub(super) fn of(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Self {
+    pub(super) fn of(status: &ClusterStatus, members: &MembersView, build: &Build) -> Self {
         let mut order: Vec<&NodeView> = status.nodes.iter().filter(|node| node.role != NodeRole::Gone).collect();
         order.sort_by_key(|node| (turn(node.role), node.lag.unwrap_or(0), node.name.clone()));
         let step = |node: &&NodeView| Step {
@@ -93,7 +93,7 @@ const fn turn(role: NodeRole) -> u8 {
     }
 }
 
-fn against(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Vec<String> {
+fn against(status: &ClusterStatus, view: &MembersView, build: &Build) -> Vec<String> {
     let mut against = Vec::new();
     if build.command_version < status.needs.command_version {
         against.push(format!(
@@ -107,6 +107,10 @@ fn against(status: &ClusterStatus, members: &[MemberView], build: &Build) -> Vec
     if status.leader.is_none() {
         against.push("no leader is known".to_owned());
     }
+    if view.is_changing {
+        against.push("the voters are changing".to_owned());
+    }
+    let members = &view.members;
     let voters = members.iter().filter(|member| votes(member)).count();
     let unready = members.iter().filter(|member| votes(member) && !keeps_up(member));
     let unready: Vec<&str> = unready.map(|member| member.node.as_str()).collect();
@@ -196,7 +200,7 @@ mod tests {
     }
 
     /// The first three nodes, which vote.
-    fn members() -> Vec<MemberView> {
+    fn members() -> MembersView {
         let member = |(position, role)| MemberView {
             node: format!("n{position}"),
             role,
@@ -207,7 +211,8 @@ mod tests {
             up: true,
             wish: None,
         };
-        (1..).zip([MemberRole::Leader, MemberRole::Voter, MemberRole::Voter]).map(member).collect()
+        let members = (1..).zip([MemberRole::Leader, MemberRole::Voter, MemberRole::Voter]).map(member).collect();
+        MembersView { voters_wanted: 3, members, is_changing: false }
     }
 
     fn build(program: &str) -> Build {
@@ -228,14 +233,15 @@ mod tests {
 
     #[test]
     fn what_speaks_against_a_restart_is_said_and_none_is_next() {
-        type Trouble = (fn(&mut ClusterStatus, &mut [MemberView]), &'static str);
-        let troubles: [Trouble; 8] = [
+        type Trouble = (fn(&mut ClusterStatus, &mut MembersView), &'static str);
+        let troubles: [Trouble; 9] = [
+            (|_, view| view.is_changing = true, "the voters are changing"),
             (|status, _| status.nodes[1].stopping = true, "n2 is shutting down"),
-            (|_, members| members[1].up = false, "no majority"),
+            (|_, view| view.members[1].up = false, "no majority"),
             (|status, _| status.leader = None, "no leader"),
-            (|_, members| members[1].reachable = false, "no majority"),
-            (|_, members| members[1].lag = Some(LAG_MAX + 1), "no majority"),
-            (|_, members| members[2].stalled_ms = Some(9_000), "no majority"),
+            (|_, view| view.members[1].reachable = false, "no majority"),
+            (|_, view| view.members[1].lag = Some(LAG_MAX + 1), "no majority"),
+            (|_, view| view.members[2].stalled_ms = Some(9_000), "no majority"),
             (|status, _| status.nodes[3].disk = NodeDisk::Low, "disk of n4"),
             (|status, _| status.needs.command_version = 2, "can't go back"),
         ];
@@ -265,6 +271,8 @@ mod tests {
     #[test]
     fn a_single_voter_may_be_restarted() {
         let alone = status(vec![node("n1", NodeRole::Leader, "1")]);
-        assert_eq!(Plan::of(&alone, &members()[..1], &build("2")).next.as_deref(), Some("n1"));
+        let mut view = members();
+        view.members.truncate(1);
+        assert_eq!(Plan::of(&alone, &view, &build("2")).next.as_deref(), Some("n1"));
     }
 }

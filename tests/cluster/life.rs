@@ -58,8 +58,8 @@ async fn two_die_for_good(site: &mut Site, steady: &Steady) -> Vec<usize> {
     }
     eventually_holds("five others vote", async || {
         let members = site.client.members().await.map(|view| view.members).unwrap_or_default();
-        let votes = |member: &&MemberView| matches!(member.role, MemberRole::Leader | MemberRole::Voter);
-        let voters: Vec<usize> = members.iter().filter(votes).map(|member| site.position(&member.node)).collect();
+        let voters: Vec<usize> =
+            members.iter().filter(|member| member.role.votes()).map(|member| site.position(&member.node)).collect();
         voters.len() == 5 && lost.iter().all(|position| !voters.contains(position))
     })
     .await;
@@ -80,9 +80,7 @@ async fn two_leave(site: &mut Site, stay: &[usize]) {
         let terms = DrainTerms { leaves: true, deadline_ms: Some(0), ..DrainTerms::default() };
         site.client.drain_node_on(&name, terms, None).await.unwrap();
         eventually_holds("it has no vote", async || {
-            let votes = |member: &MemberView| {
-                member.node == name && matches!(member.role, MemberRole::Leader | MemberRole::Voter)
-            };
+            let votes = |member: &MemberView| member.node == name && member.role.votes();
             site.client.members().await.is_ok_and(|view| !view.members.iter().any(votes))
         })
         .await;

@@ -27,9 +27,8 @@ fn impatient(nodes: usize, voters: usize) -> Settings {
 }
 
 async fn voters(trial: &Trial) -> BTreeSet<String> {
-    let votes = |member: &MemberView| matches!(member.role, MemberRole::Leader | MemberRole::Voter);
     let members = trial.client.members().await.map(|view| view.members).unwrap_or_default();
-    members.into_iter().filter(votes).map(|member| member.node).collect()
+    members.into_iter().filter(|member| member.role.votes()).map(|member| member.node).collect()
 }
 
 async fn so_many_vote(trial: &Trial, count: usize) {

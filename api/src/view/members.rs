@@ -77,6 +77,12 @@ pub struct Removal {
 }
 
 impl MemberRole {
+    /// Whether a member with this role has a vote. The leader has one, too.
+    #[must_use]
+    pub const fn votes(self) -> bool {
+        matches!(self, Self::Leader | Self::Voter)
+    }
+
     /// The stable text, as in JSON.
     #[must_use]
     pub const fn as_str(self) -> &'static str {

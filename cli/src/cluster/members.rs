@@ -61,7 +61,7 @@ fn wish(member: &MemberView, view: &MembersView) -> &'static str {
     let is_ready =
         |other: &MemberView| other.role == MemberRole::Learner && other.stalled_ms.is_none() && other.wish.is_none();
     let has_successor = view.members.iter().any(is_ready);
-    match (member.wish, votes(member)) {
+    match (member.wish, member.role.votes()) {
         (None, _) => "-",
         (Some(MemberWish::Leaves), false) => "leave",
         (Some(MemberWish::Leaves), true) if has_successor => "leave after another node takes its vote",
@@ -73,12 +73,12 @@ fn wish(member: &MemberView, view: &MembersView) -> &'static str {
 
 /// Whether the node with this name has a storage that votes.
 pub(crate) fn node_votes(members: &[MemberView], node: &str) -> bool {
-    members.iter().any(|member| member.node == node && votes(member))
+    members.iter().any(|member| member.node == node && member.role.votes())
 }
 
 /// Whether the member votes and answers. A dead node counts as up until its lease expires, but as stalled sooner.
 pub(crate) const fn is_working_voter(member: &MemberView) -> bool {
-    votes(member) && member.up && member.stalled_ms.is_none()
+    member.role.votes() && member.up && member.stalled_ms.is_none()
 }
 
 /// How many more voters may fail before the majority is lost. `None` if the working voters are not a majority.
@@ -86,12 +86,8 @@ pub(crate) fn spare_voters<'m>(
     members: impl IntoIterator<Item = &'m MemberView>,
     works: impl Fn(&MemberView) -> bool,
 ) -> Option<usize> {
-    let voters: Vec<_> = members.into_iter().filter(|member| votes(member)).collect();
+    let voters: Vec<_> = members.into_iter().filter(|member| member.role.votes()).collect();
     voters.iter().filter(|voter| works(voter)).count().checked_sub(voters.len() / 2 + 1)
-}
-
-pub(super) const fn votes(member: &MemberView) -> bool {
-    matches!(member.role, MemberRole::Leader | MemberRole::Voter)
 }
 
 #[cfg(test)]

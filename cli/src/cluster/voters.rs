@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::members::{document, votes, warn_if_changing};
+use super::members::{document, warn_if_changing};
 use crate::dev::voters;
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -49,7 +49,7 @@ pub(super) async fn run(asked: Voters, session: &Session, output: &Output) -> Re
         _ => client.members().await?,
     };
     let wanted = asked.voters.unwrap_or(view.voters_wanted);
-    let voting = view.members.iter().filter(|member| votes(member)).count();
+    let voting = view.members.iter().filter(|member| member.role.votes()).count();
     output.say(words(voting, wanted.into(), asked.dry_run));
     warn_if_changing(&view, output);
     printed(output, &document(&view), Exit::OK)

@@ -3,7 +3,7 @@
 use quorla_client::{ClusterStatus, MemberView, MembersView, NodeDisk, NodeRole, NodeView};
 use serde::Serialize;
 
-use crate::cluster::members::{spare_voters, votes};
+use crate::cluster::members::spare_voters;
 
 /// How many entries a voter may lag behind while another one restarts; it catches up within moments.
 const LAG_MAX: u64 = 1_024;
@@ -111,8 +111,8 @@ fn against(status: &ClusterStatus, view: &MembersView, build: &Build) -> Vec<Str
         against.push("the voters are changing".to_owned());
     }
     let members = &view.members;
-    let voters = members.iter().filter(|member| votes(member)).count();
-    let unready = members.iter().filter(|member| votes(member) && !keeps_up(member));
+    let voters = members.iter().filter(|member| member.role.votes()).count();
+    let unready = members.iter().filter(|member| member.role.votes() && !keeps_up(member));
     let unready: Vec<&str> = unready.map(|member| member.node.as_str()).collect();
     // With a single voter, every restart interrupts the cluster.
     if voters > 1 && spare_voters(members, keeps_up).is_none_or(|spare| spare == 0) {

@@ -127,9 +127,8 @@ impl Dispatch {
             let workers = workers.map(|key| show(&key, MemberRole::Worker, None));
             voters.chain(learners).chain(workers).collect::<Vec<MemberView>>()
         });
-        let votes = |member: &MemberView| matches!(member.role, MemberRole::Leader | MemberRole::Voter);
         shown.sort_by(|one, other| {
-            (!votes(one), &one.node, one.storage).cmp(&(!votes(other), &other.node, other.storage))
+            (!one.role.votes(), &one.node, one.storage).cmp(&(!other.role.votes(), &other.node, other.storage))
         });
         let voters_wanted = u8::try_from(members.voters_wanted).unwrap_or(u8::MAX);
         MembersView { voters_wanted, members: shown, is_changing: !status.is_settled }

@@ -20,6 +20,7 @@ mod dev;
 mod dispatch;
 mod drain;
 mod drills;
+mod echo;
 mod examples;
 mod explain;
 mod failover;

@@ -5,6 +5,7 @@ mod agents;
 mod array;
 mod calls;
 mod disk;
+mod echo;
 mod failover;
 mod floor;
 mod growth;
@@ -65,6 +66,14 @@ pub(crate) enum BenchCommand {
         KiB with fdatasync: each call needs two, one for its submit and one for its end."
     )]
     Noop(Paced),
+    /// Measure calls of a function that returns its input
+    #[command(
+        after_help = "Examples:\n  quorla bench echo\n  quorla bench echo --size 32KiB --in-flight 256 -o json\n\n\
+        Like bench noop, but each call has an input and a result, which the cluster stores. The input is a JSON string \
+        of random hex digits. A result that differs from its input is a failure. Each node writes several times the size \
+        of these values to disk, so a long run needs gigabytes of space."
+    )]
+    Echo(echo::Echo),
     /// Measure how soon a waiting client learns that a job has ended
     #[command(after_help = "Examples:\n  quorla bench wait -o json\n  quorla bench wait --in-flight 160\n\n\
         Like bench noop, but each call takes 100 ms, so that the cluster is almost idle. The result is the time from the \
@@ -254,6 +263,7 @@ impl BenchCommand {
     fn place(&self) -> &Place {
         match self {
             Self::Submit(arguments) | Self::Noop(arguments) | Self::Wait(arguments) => &arguments.place,
+            Self::Echo(arguments) => &arguments.paced.place,
             Self::Keys(arguments) => &arguments.place,
             Self::Steps(arguments) => &arguments.place,
             Self::Process(arguments) => &arguments.place,
@@ -323,6 +333,7 @@ async fn measure(
     match command {
         BenchCommand::Submit(Paced { pacing, .. }) => submit::measure(cluster, pacing, output).await,
         BenchCommand::Noop(Paced { pacing, .. }) => calls::noop(cluster, pacing, output).await,
+        BenchCommand::Echo(terms) => echo::measure(cluster, terms, output).await,
         BenchCommand::Wait(Paced { pacing, .. }) => calls::wait(cluster, pacing, output).await,
         BenchCommand::Keys(Keys { calls, keys, in_flight, .. }) => {
             let terms = agents::Terms { calls: *calls, keys: *keys, in_flight: *in_flight };

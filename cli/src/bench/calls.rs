@@ -54,9 +54,8 @@ pub(super) async fn wait(cluster: &Cluster, pacing: &Pacing, output: &Output) ->
 /// Makes calls of this duration. Also measures the part of each from its end to the answer.
 async fn load(cluster: &Cluster, pacing: &Pacing, takes: Duration, output: &Output) -> Result<Seen, Fault> {
     let began = Stopwatch::start();
-    let at_once = if let Shape::Closed(callers) = pacing.shape() { callers } else { SLOTS_MAX };
-    let crew =
-        workers(cluster, at_once).map(|worker| worker.handle(FUNCTION, move |_: Job<()>| end_after(takes, began)));
+    let crew = workers(cluster, calls_at_once(pacing))
+        .map(|worker| worker.handle(FUNCTION, move |_: Job<()>| end_after(takes, began)));
     let (job, client) = (request(FUNCTION)?, cluster.client().await?);
     run_beside(crew, async {
         // The first call also waits for the worker to connect.
@@ -64,6 +63,11 @@ async fn load(cluster: &Cluster, pacing: &Pacing, takes: Duration, output: &Outp
         pacing.run(output, move || call(client.clone(), job.clone(), began)).await
     })
     .await
+}
+
+/// How many calls the workers must be able to run at once.
+pub(super) fn calls_at_once(pacing: &Pacing) -> u32 {
+    if let Shape::Closed(callers) = pacing.shape() { callers } else { SLOTS_MAX }
 }
 
 /// A call of this function without an input.

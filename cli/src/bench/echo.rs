@@ -1,0 +1,110 @@
+//! The echo workload: calls a function that returns its input, to measure what inputs and results cost.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use clap::Args;
+use quorla_client::limits::RESULT_BYTES_MAX;
+use quorla_client::worker::{Failure, Job};
+use quorla_client::{Client, JobRequest};
+use sha2::{Digest as _, Sha256};
+
+use super::Paced;
+use super::calls::{FUNCTION, calls_at_once, request, result, run_beside, workers};
+use super::load::Came;
+use super::measured::Measured;
+use crate::fault::Fault;
+use crate::figures::Amount;
+use crate::job::bytes;
+use crate::local::Cluster;
+use crate::output::Output;
+
+/// The quotes of a JSON string.
+const QUOTES_BYTES: usize = 2;
+/// Inputs are cut from the hex digits of this many hashes: 1 MiB, much more than the database compresses at once.
+const HASHES: u32 = 16 << 10;
+
+#[derive(Debug, Args)]
+pub(crate) struct Echo {
+    #[command(flatten)]
+    pub(super) paced: Paced,
+    /// Size of each input and of each result, from 2 bytes to 64KiB
+    #[arg(long, default_value = "2KiB", value_parser = size)]
+    size: usize,
+}
+
+/// Gives each call another text. The database would compress equal ones, and look faster than it is.
+struct Texts {
+    digits: String,
+    length: usize,
+    offset: AtomicUsize,
+}
+
+impl Texts {
+    fn of_length(length: usize) -> Self {
+        let digits = (0..HASHES).map(|number| format!("{:x}", Sha256::digest(number.to_le_bytes()))).collect();
+        Self { digits, length, offset: AtomicUsize::new(0) }
+    }
+
+    fn next(&self) -> &str {
+        let start = self.offset.fetch_add(self.length, Ordering::Relaxed) % (self.digits.len() - self.length);
+        &self.digits[start..start + self.length]
+    }
+}
+
+pub(super) async fn measure(cluster: &Cluster, terms: &Echo, output: &Output) -> Result<Measured, Fault> {
+    let pacing = &terms.paced.pacing;
+    let echo = |job: Job<String>| async move { Ok::<_, Failure>(job.input) };
+    let crew = workers(cluster, calls_at_once(pacing)).map(|worker| worker.handle(FUNCTION, echo));
+    let client = cluster.client().await?;
+    let job = request(FUNCTION)?;
+    let texts = Arc::new(Texts::of_length(terms.size - QUOTES_BYTES));
+    let next_call = move || call(client.clone(), job.clone(), Arc::clone(&texts));
+    let seen = run_beside(crew, async {
+        // The first call also waits for the worker to connect.
+        next_call().await?;
+        pacing.run(output, next_call).await
+    })
+    .await?;
+    let mut measured = seen.measured("echo", "calls");
+    let size = u64::try_from(terms.size).expect("a length fits 64 bits");
+    measured.figures.tell("size_bytes", "bytes of each input and result", Amount::Count(size));
+    measured.figures.spread("", "a call", &seen.whole, None);
+    Ok(measured)
+}
+
+async fn call(client: Client, job: JobRequest, texts: Arc<Texts>) -> Came {
+    let text = texts.next();
+    let ended = client.run(job.stdin(["\"", text, "\""].concat().into_bytes())).await?;
+    if result::<String>(&ended)? != text {
+        return Err(Fault::other("call a function", format!("the result of job {} differs from its input", ended.id)));
+    }
+    Ok(None)
+}
+
+fn size(text: &str) -> Result<usize, String> {
+    let size = bytes(text).ok().and_then(|size| usize::try_from(size).ok());
+    size.filter(|size| (QUOTES_BYTES..=RESULT_BYTES_MAX).contains(size)).ok_or_else(|| {
+        format!("write a size from {QUOTES_BYTES} bytes to {}KiB, such as 200 or 2KiB", RESULT_BYTES_MAX >> 10)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_size_must_fit_a_json_string_and_a_result() {
+        assert_eq!(["2", "64KiB"].map(size), [Ok(2), Ok(65_536)]);
+        for text in ["1", "65537", "-1", "large"] {
+            assert_eq!(size(text).unwrap_err(), "write a size from 2 bytes to 64KiB, such as 200 or 2KiB", "{text}");
+        }
+    }
+
+    #[test]
+    fn consecutive_texts_differ_also_after_all_digits_were_used() {
+        let texts = Texts::of_length(RESULT_BYTES_MAX);
+        let taken: Vec<_> = (0..40).map(|_| texts.next()).collect();
+        assert!(taken.windows(2).all(|pair| pair[0] != pair[1] && pair[1].len() == RESULT_BYTES_MAX));
+    }
+}

@@ -3,6 +3,7 @@
 //! Every checker is a pure function from a file (or the dependency graph) to findings, and has tests of its own with
 //! samples that break the rule. Here they meet the real tree. What clippy can hold, clippy holds.
 
+mod byte_fields;
 mod exceptions;
 mod findings;
 mod graph;
@@ -35,6 +36,7 @@ const CHECKERS: &[fn(&Source) -> Vec<Finding>] = &[
     homes::bincode_has_one_home,
     homes::clock_has_one_home,
     homes::metric_names_have_one_home,
+    byte_fields::bytes_are_serialized_in_one_piece,
     modules::node_modules_point_down,
     purity::ledger_is_pure,
     surroundings::file_says_what_it_owns,

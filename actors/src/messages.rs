@@ -119,6 +119,7 @@ pub struct Work {
     /// An existing directory, or none for a fresh one.
     pub working_directory: Option<String>,
     /// Given on standard input.
+    #[serde(with = "serde_bytes")]
     pub stdin: Vec<u8>,
     /// What it may use at the most.
     pub limits: Limits,
@@ -137,7 +138,7 @@ pub struct Work {
     #[serde(default)]
     pub key: Option<String>,
     /// What the function remembers for this key.
-    #[serde(default)]
+    #[serde(default, with = "serde_bytes")]
     pub state: Option<Vec<u8>>,
     /// The steps that the job has waited for, if this attempt continues after that.
     #[serde(default)]

@@ -83,3 +83,21 @@ pub(crate) fn decode_command_of(newest: u8, bytes: &[u8]) -> Decoded {
         _ => Decoded::Undecodable,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_bytes::{ByteBuf, Bytes};
+
+    use super::{decode, encode};
+
+    /// Released versions encoded inputs, results and states as lists of numbers. Their records and digests must stay valid.
+    #[test]
+    fn bytes_in_one_piece_are_encoded_like_a_list_of_numbers() {
+        for length in [0, 1, 250, 251, 65_535, 65_536, 1 << 20] {
+            let bytes: Vec<u8> = (0..=u8::MAX).rev().cycle().take(length).collect();
+            let as_list = encode(&bytes);
+            assert!(encode(&Bytes::new(&bytes)) == as_list, "{length} bytes");
+            assert!(decode::<ByteBuf>(&as_list).unwrap() == bytes, "{length} bytes");
+        }
+    }
+}

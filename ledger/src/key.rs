@@ -73,6 +73,7 @@ pub struct StateRecord {
     /// What led to it.
     pub from: StateSource,
     /// What the function remembers; none: nothing, as before the first call.
+    #[serde(with = "serde_bytes")]
     pub state: Option<Vec<u8>>,
 }
 

@@ -13,7 +13,7 @@ pub struct AttemptEnd {
     pub usage: Usage,
     /// What the function remembers from now on, if it says so. It counts only if the job succeeds with this attempt (R49), and is
     /// no part of its history.
-    #[serde(default)]
+    #[serde(default, with = "serde_bytes")]
     pub state: Option<Vec<u8>>,
     /// Whether the node of the worker keeps what the call has written while it ran.
     #[serde(default)]
@@ -122,6 +122,7 @@ impl Tails {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tail {
     /// What was kept.
+    #[serde(with = "serde_bytes")]
     pub bytes: Vec<u8>,
     /// Bytes before it that were not kept.
     pub dropped: Bytes,

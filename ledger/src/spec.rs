@@ -33,6 +33,7 @@ pub struct JobSpec {
     /// An existing directory on the node, or a fresh one that is removed afterwards.
     pub working_directory: Option<String>,
     /// Given to the job on standard input.
+    #[serde(with = "serde_bytes")]
     pub stdin: Vec<u8>,
     /// What it needs of a node.
     pub demand: Demand,

@@ -69,7 +69,7 @@ pub struct Requester {
 /// Digest of what a step is to do: a command, or a function with its input as canonical JSON.
 #[must_use]
 pub fn input_digest(command: &[String], stdin: &[u8]) -> [u8; 16] {
-    request::digest("input", &codec::encode(&(command, stdin)))
+    request::digest("input", &codec::encode(&(command, serde_bytes::Bytes::new(stdin))))
 }
 
 impl JobRecord {

@@ -42,7 +42,7 @@ impl<R: Records> Transaction<'_, R> {
         seed: u64,
     ) -> Outcome {
         check_kind(request.id.is_plain())?;
-        let digest = request::digest("run", &codec::encode(&(name, &input)));
+        let digest = request::digest("run", &codec::encode(&(name, input.as_deref().map(serde_bytes::Bytes::new))));
         let record = self.definition(name).map_err(Refusal::from);
         // Without a definition, HTTP calls the function of this name with the same key. Repeating that is no conflict.
         if let Seen::Before(reply) =
@@ -114,7 +114,7 @@ impl<R: Records> Transaction<'_, R> {
     /// Starts a run of every reader. If one has no room, none is started, and the publisher can try again.
     pub(super) fn publish(&mut self, publish: &Publish) -> Outcome {
         let Publish { request, event, input, from, seed } = publish;
-        let digest = request::digest("publish", &codec::encode(&(event, input)));
+        let digest = request::digest("publish", &codec::encode(&(event, serde_bytes::Bytes::new(input))));
         if let Seen::Before(reply) = self.admit(request, &digest)? {
             return Ok(reply);
         }

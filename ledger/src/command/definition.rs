@@ -41,6 +41,7 @@ pub enum DefinitionCommand {
         /// The definition.
         name: String,
         /// The input; none: that of the definition.
+        #[serde(with = "serde_bytes")]
         input: Option<Vec<u8>>,
         /// Random bits of the proposer.
         seed: u64,
@@ -115,6 +116,7 @@ pub struct RetryFrom {
     /// A step that starts over in any case, with all that wait for it.
     pub from: Option<String>,
     /// Another input.
+    #[serde(with = "serde_bytes")]
     pub input: Option<Vec<u8>>,
     /// Random bits of the proposer.
     pub seed: u64,
@@ -128,6 +130,7 @@ pub struct Publish {
     /// The name of the event.
     pub event: String,
     /// The input of each run.
+    #[serde(with = "serde_bytes")]
     pub input: Vec<u8>,
     /// The job that publishes it.
     pub from: Option<JobId>,

@@ -40,7 +40,7 @@ pub(super) enum Question {
     /// Tell me once, no older than this question.
     Confirm,
     /// Propose this command of mine.
-    Propose(Vec<u8>),
+    Propose(#[serde(with = "serde_bytes")] Vec<u8>),
     /// I hear you, on a stream that follows.
     Heard,
 }

@@ -43,7 +43,7 @@ const CHUNK_BYTES_MAX: usize = 256 * 1_024;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Vouched {
     /// This certificate (DER), and that it has its key.
-    Certificate(Vec<u8>),
+    Certificate(#[serde(with = "serde_bytes")] Vec<u8>),
     /// The secret of a token: its digest alone is known to every node.
     Token(Secret),
     /// The token of a job that runs on the node that passes it on.

@@ -25,6 +25,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(3);
 enum Question {
     /// Sign a certificate.
     Sign {
+        #[serde(with = "serde_bytes")]
         spki: Vec<u8>,
         /// A client's, and not a node's.
         is_client: bool,

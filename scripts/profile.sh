@@ -34,6 +34,7 @@ export LLVM_PROFILE_FILE=$counts/others/%4m.profraw
 "$quorla" demo
 for in_flight in 1 64 256; do "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 10; done
 for in_flight in 1 64 256; do "$quorla" bench noop --nodes 3 --in-flight "$in_flight" --seconds 10; done
+"$quorla" bench echo --size 2KiB --seconds 10
 "$quorla" bench keys --calls 30000 --keys 1000
 LLVM_PROFILE_FILE=$counts/process/%4m.profraw "$quorla" bench process --jobs 30000
 "$quorla" bench wait

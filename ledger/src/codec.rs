@@ -97,6 +97,7 @@ mod tests {
             let bytes: Vec<u8> = (0..=u8::MAX).rev().cycle().take(length).collect();
             let as_list = encode(&bytes);
             assert!(encode(&Bytes::new(&bytes)) == as_list, "{length} bytes");
+            assert!(encode(&Some(Bytes::new(&bytes))) == encode(&Some(&bytes)), "{length} bytes in an option");
             assert!(decode::<ByteBuf>(&as_list).unwrap() == bytes, "{length} bytes");
         }
     }

@@ -32,7 +32,7 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn retry_from(&mut self, retry: RetryFrom) -> Outcome {
         let RetryFrom { request, job, from, input, seed } = retry;
         check_kind(if job.is_array() { request.id.is_array() } else { request.id.is_plain() })?;
-        let digest = match (&from, &input) {
+        let digest = match (&from, input.as_deref().map(serde_bytes::Bytes::new)) {
             (None, None) => request::digest("retry", &job.0.to_be_bytes()),
             changes => request::digest("retry from", &codec::encode(&(job, changes))),
         };

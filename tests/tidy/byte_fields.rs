@@ -6,8 +6,8 @@ use super::tokens::{Token, occurrences};
 
 /// Each `Vec<u8>` in a type that derives `Serialize` or `Deserialize` uses `serde_bytes`.
 ///
-/// Two cases are not checked. In `api/`, bytes are a `Payload`, and a `Vec<u8>` is a list of numbers. And `serde_bytes` does
-/// not support `Vec<Vec<u8>>`.
+/// This does not check `api/`, where bytes are a `Payload` and a `Vec<u8>` is a list of numbers. Nor does it check bytes that are
+/// passed directly to `encode`, or `Vec<Vec<u8>>`, which `serde_bytes` does not support.
 pub(super) fn bytes_are_serialized_in_one_piece(source: &Source) -> Vec<Finding> {
     if !source.ships() || source.package() == "api" {
         return Vec::new();
@@ -27,7 +27,7 @@ pub(super) fn bytes_are_serialized_in_one_piece(source: &Source) -> Vec<Finding>
     findings
 }
 
-/// Takes the tokens from a `derive` on. If that derives a trait of serde outside of tests, returns them up to the type's end.
+/// `tokens` starts at a `derive`. Returns the type's tokens if it derives `Serialize` or `Deserialize` outside tests.
 fn serialized_item(tokens: &[Token]) -> Option<&[Token]> {
     let mut derived = tokens.iter().take_while(|token| token.text != ")");
     derived.find(|token| !token.in_tests && matches!(token.text.as_str(), "Serialize" | "Deserialize"))?;

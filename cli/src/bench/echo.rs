@@ -19,21 +19,21 @@ use crate::job::bytes;
 use crate::local::Cluster;
 use crate::output::Output;
 
-/// The quotes of a JSON string.
+/// Size of the two quotes around a JSON string.
 const QUOTES_BYTES: usize = 2;
-/// Inputs are cut from the hex digits of this many hashes: 1 MiB, much more than the database compresses at once.
+/// Number of hashes that inputs are taken from. Their hex digits fill 1 MiB, much more than one compression block.
 const HASHES: u32 = 16 << 10;
 
 #[derive(Debug, Args)]
 pub(crate) struct Echo {
     #[command(flatten)]
     pub(super) paced: Paced,
-    /// Size of each input and of each result, from 2 bytes to 64KiB
+    /// Size of each input and of each result: 2B to 64KiB
     #[arg(long, default_value = "2KiB", value_parser = size)]
     size: usize,
 }
 
-/// Gives each call another text. The database would compress equal ones, and look faster than it is.
+/// Gives each call a different input. The database would compress identical inputs, and seem faster than it is.
 struct Texts {
     digits: String,
     length: usize,
@@ -68,7 +68,7 @@ pub(super) async fn measure(cluster: &Cluster, terms: &Echo, output: &Output) ->
     .await?;
     let mut measured = seen.measured("echo", "calls");
     let size = u64::try_from(terms.size).expect("a length fits 64 bits");
-    measured.figures.tell("size_bytes", "bytes of each input and result", Amount::Count(size));
+    measured.figures.tell("size_bytes", "input size in bytes (same for the result)", Amount::Count(size));
     measured.figures.spread("", "a call", &seen.whole, None);
     Ok(measured)
 }
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn consecutive_texts_differ_also_after_all_digits_were_used() {
+    fn consecutive_texts_differ_even_after_wrapping_around() {
         let texts = Texts::of_length(RESULT_BYTES_MAX);
         let taken: Vec<_> = (0..40).map(|_| texts.next()).collect();
         assert!(taken.windows(2).all(|pair| pair[0] != pair[1] && pair[1].len() == RESULT_BYTES_MAX));

@@ -186,12 +186,15 @@ async fn peer_that_shut_down_is_reached_again_when_it_is_back() {
     let first = rig.endpoint(0);
     let second = endpoint(rig.node(1), address_of_this_process());
     let transport = Arc::new(QuicTransport::new(first, PeerBook::default()));
-    let _arrived = take(&second);
+    let mut arrived = take(&second);
     let to = peer(&second);
     let bind = second.local_addr().unwrap();
     let mut duplex = soon(transport.open(&to, 0, Channel::APPEND)).await.unwrap();
+    let accepted = soon(arrived.recv()).await.unwrap();
     second.close().await;
     assert!(soon(duplex.source.recv()).await.is_err());
+    // A stream keeps the socket of its endpoint open, even after `close`.
+    drop(accepted);
     drop(second);
     let reborn = endpoint_once_free(rig.node(1), bind).await;
     let mut arrived = take(&reborn);

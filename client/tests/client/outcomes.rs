@@ -9,7 +9,7 @@ use quorla_client::{
 use crate::authority::Authority;
 use crate::follow::ended;
 use crate::pipelining::accept_all;
-use crate::server::{APPLIED_INDEX, Act, Server, options};
+use crate::server::{APPLIED_INDEX, Act, Server, options, retry_after_silence};
 
 fn submitted_ids(server: &Server) -> Vec<JobId> {
     let id = |request: Request| match request {
@@ -40,7 +40,9 @@ async fn silence_is_unknown_and_repeated_under_the_same_id() {
         true => Act::Silence,
         false => accept_all(request),
     });
-    let client = Client::connect(options(&authority, &[&server])).await.unwrap();
+    let mut options = options(&authority, &[&server]);
+    retry_after_silence(&mut options);
+    let client = Client::connect(options).await.unwrap();
     let submitted = client.submit(JobRequest::new(["true"])).await.unwrap();
     assert_eq!(submitted_ids(&server), [submitted.job_id, submitted.job_id]);
 }
@@ -161,7 +163,7 @@ async fn what_exceeds_a_bound_is_refused_before_it_is_sent() {
 }
 
 #[tokio::test]
-async fn a_call_that_gets_no_answer_is_told_once_while_it_goes_on() {
+async fn a_call_that_gets_no_answer_is_told_while_it_goes_on() {
     let authority = Authority::new();
     let server = Server::start(&authority, |_| Act::Silence);
     let mut options = options(&authority, &[&server]);
@@ -175,5 +177,30 @@ async fn a_call_that_gets_no_answer_is_told_once_while_it_goes_on() {
     };
     assert_eq!(stall.attempted, "list the nodes");
     assert!(stall.tries_on_ms > 0 && stall.tries_on_ms < 60_000, "{stall:?}");
-    assert!(heard.try_recv().is_err(), "once for each call");
+}
+
+#[tokio::test]
+async fn a_call_that_keeps_failing_is_told_once() {
+    let authority = Authority::new();
+    let server = Server::start(&authority, |_| Act::Refuse(ErrorBody::new(ErrorCode::Overloaded, "the queue is full")));
+    let mut options = options(&authority, &[&server]);
+    options.rules.give_up_after_ms = 4_000;
+    options.rules.pause_ms_max = 100;
+    let (told, heard) = tokio::sync::mpsc::unbounded_channel();
+    options.on_stall = Some(OnStall::new(move |stall| told.send(stall).unwrap()));
+    let client = Client::connect(options).await.unwrap();
+    client.nodes().await.unwrap_err();
+    assert_eq!(heard.len(), 1);
+}
+
+#[tokio::test]
+async fn the_last_try_can_be_cut_to_the_time_that_is_left() {
+    let authority = Authority::new();
+    let server = Server::start(&authority, |_| Act::Silence);
+    let mut options = options(&authority, &[&server]);
+    options.rules.give_up_after_ms = 0;
+    options.cuts_last_try = true;
+    let client = Client::connect(options).await.unwrap();
+    let error = client.nodes().await.unwrap_err();
+    assert!(error.to_string().contains("did not answer within 250 ms"), "{error}");
 }

@@ -3,6 +3,7 @@
 use futures::future::join_all;
 use quorla_client::limits::{SUBMIT_MANY_IN_FLIGHT_MAX, SUBMIT_MANY_JOBS_MAX, WAITS_IN_FLIGHT_MAX};
 use quorla_client::{Client, Error, ErrorBody, ErrorCode, JobId, JobRequest, Reply, Request, Submit, Submitted};
+use tokio::task::JoinSet;
 
 use crate::authority::Authority;
 use crate::server::{APPLIED_INDEX, Act, Server, options};
@@ -156,7 +157,7 @@ async fn a_job_of_a_batch_that_was_once_unknown_is_never_said_to_be_not_done() {
 /// Submits more batches than are in flight at once to a server that does the same with each; gives the outcomes, and how many
 /// different jobs the server saw.
 async fn many_batches(
-    patience_ms: u64,
+    try_timeout_ms: u64,
     act: impl Fn(&[Submit]) -> Act + Send + 'static,
 ) -> (Vec<Result<Submitted, Error>>, usize) {
     let authority = Authority::new();
@@ -164,9 +165,10 @@ async fn many_batches(
         Request::SubmitMany(submits) => act(&submits),
         _ => Act::Silence,
     });
-    let mut hurried = options(&authority, &[&server]);
-    (hurried.rules.give_up_after_ms, hurried.try_timeout_ms, hurried.cuts_last_try) = (patience_ms, patience_ms, true);
-    let client = Client::connect(hurried).await.unwrap();
+    let mut options = options(&authority, &[&server]);
+    options.try_timeout_ms = try_timeout_ms;
+    options.rules.give_up_after_ms = 2_000;
+    let client = Client::connect(options).await.unwrap();
     let jobs = 2 * SUBMIT_MANY_IN_FLIGHT_MAX * SUBMIT_MANY_JOBS_MAX;
     let outcomes = client.submit_many((0..jobs).map(|_| JobRequest::new(["true"]))).await;
     let seen = server.seen().into_iter().flat_map(|request| match request {
@@ -179,7 +181,7 @@ async fn many_batches(
 
 #[tokio::test]
 async fn the_time_to_try_is_one_for_all_batches() {
-    let (outcomes, seen) = many_batches(1_000, |_| Act::Silence).await;
+    let (outcomes, seen) = many_batches(2_000, |_| Act::Silence).await;
     assert!(
         seen <= SUBMIT_MANY_IN_FLIGHT_MAX * SUBMIT_MANY_JOBS_MAX,
         "{seen} were sent, each batch in a time of its own"
@@ -195,14 +197,14 @@ async fn the_time_to_try_is_one_for_all_batches() {
 #[tokio::test]
 async fn nothing_is_sent_after_a_disk_was_low() {
     let low = || ErrorBody::new(ErrorCode::DiskIsLow, "the disk is nearly full");
-    let (outcomes, seen) = many_batches(2_000, move |submits| {
+    let (outcomes, seen) = many_batches(60_000, move |submits| {
         Act::Reply(Reply::SubmittedMany(submits.iter().map(|_| Err(low())).collect()))
     })
     .await;
     assert!(seen <= SUBMIT_MANY_IN_FLIGHT_MAX * SUBMIT_MANY_JOBS_MAX, "{seen} were sent");
     let is_low =
         |outcome: &Result<_, Error>| matches!(outcome, Err(Error::NotNow(body)) if body.code == ErrorCode::DiskIsLow);
-    assert!(outcomes.iter().all(is_low), "{:?}", outcomes.last());
+    assert!(outcomes.iter().all(is_low), "{:?}", outcomes.iter().find(|outcome| !is_low(outcome)));
 }
 
 #[tokio::test]
@@ -231,19 +233,23 @@ async fn what_finds_no_room_on_its_connection_in_time_was_not_sent() {
     let server = Server::start(&authority, |_| Act::Silence);
     let mut once = options(&authority, &[&server]);
     once.rules.give_up_after_ms = 1;
+    once.try_timeout_ms = 200;
     let client = Client::connect(once).await.unwrap();
     let job = client.draw_job_id();
-    let waits: Vec<_> = (0..WAITS_IN_FLIGHT_MAX)
-        .map(|_| {
+    let mut waits = JoinSet::new();
+    // Starting all waits at once could keep the only thread busy until the connection times out.
+    while waits.len() < WAITS_IN_FLIGHT_MAX {
+        for _ in 0..256.min(WAITS_IN_FLIGHT_MAX - waits.len()) {
             let client = client.clone();
-            tokio::spawn(async move { client.wait(job, None).await })
-        })
-        .collect();
-    while server.seen_count() < WAITS_IN_FLIGHT_MAX {
-        tokio::task::yield_now().await;
+            waits.spawn(async move { client.wait(job, None).await });
+        }
+        while server.seen_count() < waits.len() {
+            let ended = waits.try_join_next();
+            assert!(ended.is_none(), "{ended:?}");
+            tokio::task::yield_now().await;
+        }
     }
     let error = client.content_hash(1, 0).await.unwrap_err();
     assert!(matches!(&error, Error::Unavailable { reason, .. } if reason.contains("not sent")), "{error:?}");
-    waits.iter().for_each(tokio::task::JoinHandle::abort);
     assert!(!server.seen().iter().any(|request| matches!(request, Request::ContentHash(_))));
 }

@@ -146,16 +146,21 @@ impl Server {
     }
 }
 
-/// Options that fail fast.
+/// Options that give up soon. A try keeps its default timeout, so that a busy machine does not look like a silent server.
 pub(crate) fn options(authority: &Authority, servers: &[&Server]) -> Options {
     let addresses = servers.iter().map(|server| server.address.clone()).collect();
     let mut options = Options::new(addresses, authority.credentials());
     options.rules.pause_ms = 1;
     options.rules.give_up_after_ms = 1_000;
     options.connect_timeout_ms = 1_000;
-    options.try_timeout_ms = 200;
     options.keeps_certificate = false;
     options
+}
+
+/// Ends a try without an answer soon, and leaves time for the next one.
+pub(crate) fn retry_after_silence(options: &mut Options) {
+    options.try_timeout_ms = 700;
+    options.rules.give_up_after_ms = 60_000;
 }
 
 #[derive(Clone)]

@@ -7,8 +7,8 @@ use std::time::Duration;
 use quorla_client::limits::RESULT_BYTES_MAX;
 use quorla_client::worker::{Failure, Job, Worker};
 use quorla_client::{
-    Call, CallOutcome, Client, Error, ErrorBody, ErrorCode, JobId, JobState, JobView, OpenWorker, Options, Reply,
-    Request, TakeWork, WorkOrder, WorkPage,
+    Call, CallOutcome, Client, Error, ErrorBody, ErrorCode, JobId, JobState, JobView, OpenWorker, Reply, Request,
+    TakeWork, WorkOrder, WorkPage,
 };
 use tokio::sync::Notify;
 
@@ -74,9 +74,8 @@ fn forgetful(orders: Vec<WorkOrder>) -> impl FnMut(Request) -> Act + Send {
     }
 }
 
-/// Patient, so that nothing is asked twice that need not be.
 fn worker(authority: &Authority, servers: &[&Server]) -> Worker {
-    Worker::new(Options { try_timeout_ms: 15_000, ..options(authority, servers) }).name("w").slots(2)
+    Worker::new(options(authority, servers)).name("w").slots(2)
 }
 
 /// Lets it work until that rings.

@@ -64,8 +64,10 @@ impl Client {
 
     /// As [`Client::submit_many`], under ids that were drawn before.
     pub async fn submit_many_as(&self, submits: impl IntoIterator<Item = Submit>) -> Vec<Outcome> {
+        // The caller's iterator may be slow, so `give_up_after_ms` counts from its last item.
+        let batches = batches(submits);
         let together = Together::begin();
-        let sent = batches(submits).into_iter().map(|batch| self.submit_batch(batch, &together));
+        let sent = batches.into_iter().map(|batch| self.submit_batch(batch, &together));
         let outcomes = futures::stream::iter(sent).buffered(SUBMIT_MANY_IN_FLIGHT_MAX);
         outcomes.collect::<Vec<_>>().await.into_iter().flatten().collect()
     }

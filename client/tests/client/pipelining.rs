@@ -3,7 +3,8 @@
 use futures::future::join_all;
 use quorla_client::limits::{SUBMIT_MANY_IN_FLIGHT_MAX, SUBMIT_MANY_JOBS_MAX, WAITS_IN_FLIGHT_MAX};
 use quorla_client::{Client, Error, ErrorBody, ErrorCode, JobId, JobRequest, Reply, Request, Submit, Submitted};
-use tokio::task::JoinSet;
+use tokio::runtime::Handle;
+use tokio::task::{JoinSet, block_in_place};
 
 use crate::authority::Authority;
 use crate::server::{APPLIED_INDEX, Act, Server, options};
@@ -192,6 +193,24 @@ async fn the_time_to_try_is_one_for_all_batches() {
         "it was never sent: {:?}",
         outcomes.last()
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_iterator_does_not_use_up_the_time_to_try() {
+    let authority = Authority::new();
+    let server = Server::start(&authority, |request| match request {
+        Request::SubmitMany(_) => accept_all(request),
+        _ => Act::Refuse(ErrorBody::new(ErrorCode::Overloaded, "the queue is full")),
+    });
+    let client = Client::connect(options(&authority, &[&server])).await.unwrap();
+    let slow = std::iter::once_with(|| {
+        // Delays the iterator without a sleep: the request is retried until the client gives up.
+        let status = block_in_place(|| Handle::current().block_on(client.status()));
+        assert!(matches!(status, Err(Error::NotNow(_))), "{status:?}");
+        Submit { job_id: client.draw_job_id(), job: JobRequest::new(["true"]) }
+    });
+    let outcomes = client.submit_many_as(slow).await;
+    assert!(matches!(outcomes[..], [Ok(_)]), "{outcomes:?}");
 }
 
 #[tokio::test]

@@ -13,12 +13,15 @@ use rustix::process::Signal;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader, Lines};
 use tokio::process::Command;
+use tokio::signal::unix::{SignalKind, signal};
 
 /// What a shell says of a program that is not there.
 const NO_SUCH_PROGRAM: i32 = 127;
 
 #[tokio::test]
 async fn dev_tells_how_to_reach_it_which_node_ended_how_and_what_it_started_again() {
+    // Under `nohup`, children would ignore SIGHUP too. With a handler here, they start with its default action.
+    let _hangups = signal(SignalKind::hangup()).unwrap();
     let state = tempfile::tempdir().unwrap();
     let mut dev = quorla(&["dev", "--nodes", "1"], state.path()).spawn().unwrap();
     let run = || quorla(&["job", "run", "--", "echo", "hi"], state.path()).spawn().unwrap();

@@ -2,6 +2,7 @@
 
 use std::{
     env,
+    ops::Range,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{
         Mutex, PoisonError,
@@ -98,13 +99,13 @@ pub(super) struct Failure {
     pub(super) what: String,
 }
 
-/// Runs the seeds `0..count` until one fails that counts; the lowest of those that ran, and what happened in all.
+/// Runs these seeds until one fails that counts; the lowest of those that ran, and what happened in all.
 pub(super) fn run_seeds(
-    count: u64,
+    seeds: Range<u64>,
     defect: Defect,
     counts: impl Fn(&Failure) -> bool + Sync,
 ) -> (Option<Failure>, Census) {
-    let next = AtomicU64::new(0);
+    let next = AtomicU64::new(seeds.start);
     let gathered = Mutex::new((None::<Failure>, Census::default()));
     let workers = thread::available_parallelism().map_or(1, usize::from);
     thread::scope(|scope| {
@@ -112,14 +113,14 @@ pub(super) fn run_seeds(
             scope.spawn(|| {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= count {
+                    if seed >= seeds.end {
                         break;
                     }
                     let (failure, census) = caught(seed, || run(seed, defect));
                     let mut gathered = gathered.lock().unwrap_or_else(PoisonError::into_inner);
                     gathered.1.add(&census);
                     if let Some(failure) = failure.filter(&counts) {
-                        next.store(count, Ordering::Relaxed);
+                        next.store(seeds.end, Ordering::Relaxed);
                         if gathered.0.as_ref().is_none_or(|known| failure.seed < known.seed) {
                             gathered.0 = Some(failure);
                         }
@@ -170,7 +171,7 @@ fn every_seed_keeps_every_invariant() {
         return must_pass(failure.as_ref());
     }
     let count = number_from("QUORLA_SIM_SEEDS").unwrap_or(SEEDS);
-    let (failure, census) = run_seeds(count, Defect::None, |_| true);
+    let (failure, census) = run_seeds(0..count, Defect::None, |_| true);
     println!("{count} seeds:\n{}", census.table());
     must_pass(failure.as_ref());
     for (what, floor) in FLOORS {

@@ -97,6 +97,15 @@ async fn a_small_backup_shows_its_size_in_kibibytes() {
 }
 
 #[tokio::test]
+async fn a_file_is_refused_as_the_target() {
+    let trial = Trial::start(settings(1)).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let said = super::node_life::told(&Shell::of(&trial), &["backup", "create", &text(file.path())], 1).await;
+    assert!(said.contains("it is a file") && said.contains("code: storage_unusable"), "{said}");
+    trial.stop().await;
+}
+
+#[tokio::test]
 async fn whoever_leads_backs_up_what_it_leads() {
     let place = tempfile::tempdir().unwrap();
     let target = text(&place.path().join("target"));

@@ -20,6 +20,12 @@ pub enum BackupError {
         /// What is wrong with it.
         reason: String,
     },
+    /// A file is in the place of the directory for a new backup.
+    #[error("open the backup target {path}: it is a file, not a directory")]
+    TargetIsFile {
+        /// The file.
+        path: PathBuf,
+    },
     /// The target can't be read or written.
     #[error("{attempt} {place}: {source}")]
     Store {
@@ -134,7 +140,7 @@ impl BackupError {
             Self::Damaged { .. } => "backup_damaged",
             Self::Format { .. } => "backup_of_another_version",
             Self::Copy { .. } => "copy_failed",
-            Self::File { .. } => "storage_unusable",
+            Self::File { .. } | Self::TargetIsFile { .. } => "storage_unusable",
             Self::Identity(_) => "identity_unusable",
             Self::Start(_) | Self::Place(_) => "restore_failed",
             Self::NoAuthority | Self::LaterAuthority { .. } => "no_authority",
@@ -145,6 +151,7 @@ impl BackupError {
     #[must_use]
     pub const fn hint(&self) -> Option<&'static str> {
         match self {
+            Self::TargetIsFile { .. } => Some("Name a directory; it is created if it does not exist."),
             Self::Key { .. } => Some("Give the key file that it was made with: --key FILE."),
             Self::Damaged { .. } => Some("Restore an older one (`quorla backup list`), and make a new one."),
             Self::Claim { .. } => Some(

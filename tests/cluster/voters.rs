@@ -51,18 +51,28 @@ async fn voters_become_more_and_fewer_under_load() {
     pulse.tell("nothing happens");
     let would = told(&shell, &["cluster", "voters", "5", "--dry-run"], 0).await;
     assert!(would.contains("3 nodes vote; 5 would"), "{would}");
-    told(&shell, &["cluster", "voters", "5"], 0).await;
-    so_many_vote(&trial, 5).await;
+    told(&shell, &["cluster", "voters", "5", "--wait"], 0).await;
+    assert_eq!(voters(&trial).await.len(), 5);
     load.so_many_more(50).await;
     pulse.tell("voters become five");
     told(&shell, &["cluster", "voters", "3"], 0).await;
-    so_many_vote(&trial, 3).await;
+    told(&shell, &["cluster", "voters", "--wait"], 0).await;
+    assert_eq!(voters(&trial).await.len(), 3);
     load.so_many_more(50).await;
     pulse.tell("voters become three");
     let refused = told(&shell, &["cluster", "voters", "4"], 2).await;
     assert!(refused.contains("1, 3 or 5"), "{refused}");
     drop(pulse);
     trial.carried(load).await;
+    trial.stop().await;
+}
+
+#[tokio::test]
+async fn a_wait_for_more_voters_than_nodes_times_out_and_the_number_stays_set() {
+    let trial = Trial::start(settings(1)).await;
+    let said = told(&Shell::of(&trial), &["cluster", "voters", "5", "--wait", "--timeout", "300ms"], 7).await;
+    assert!(said.contains("start 4 more") && said.contains("code: wait_timed_out"), "{said}");
+    assert_eq!(trial.client.members().await.unwrap().voters_wanted, 5);
     trial.stop().await;
 }
 

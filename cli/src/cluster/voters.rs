@@ -1,6 +1,10 @@
 //! `quorla cluster voters` and `transfer-leader`: the number of voters, and which of them leads.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use clap::Args;
+use quorla_client::{Client, MembersView};
 
 use super::members::{document, warn_if_changing};
 use crate::dev::voters;
@@ -10,13 +14,16 @@ use crate::job::key;
 use crate::output::{Document, Output, Table, printed};
 use crate::session::Session;
 
+const ATTEMPT: &str = "wait for the voters";
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster voters              how many vote, and who\n  \
-    quorla cluster voters 5\n  quorla cluster voters 3 --dry-run\n\n\
+    quorla cluster voters 5 --wait\n  quorla cluster voters 3 --dry-run\n\n\
     3 voters survive the loss of one, 5 the loss of two; each write waits for a majority. More nodes get a vote as \
     soon as they have a complete copy of the ledger; copying starts within half a minute. Nodes that lose their vote \
     continue as learners.\n\n\
-    The command does not wait for the change. Before you stop a voter, run `quorla cluster voters`: it must show the new \
-    number, and must not say that the voters are changing.";
+    Do not stop a voter until the change is complete; --wait waits for that. Without COUNT, it waits for a change that \
+    was requested earlier. A timeout or Ctrl-C ends only the wait: the change continues.";
 
 pub(super) const TRANSFER_EXAMPLES: &str = "Examples:\n  quorla cluster transfer-leader\n  quorla cluster transfer-leader n2\n\n\
     Writes pause for some milliseconds. Without a name, an up-to-date voter becomes the leader; voters that are \
@@ -27,6 +34,9 @@ pub(crate) struct Voters {
     /// Number of voters: 1, 3 or 5 [default: only show the current number]
     #[arg(value_name = "COUNT", value_parser = voters)]
     voters: Option<u8>,
+    /// Wait until that many nodes vote; the exit code is 7 if --timeout expires first
+    #[arg(long, conflicts_with = "dry_run")]
+    wait: bool,
     /// Show what would change, and change nothing
     #[arg(long, requires = "voters")]
     dry_run: bool,
@@ -43,16 +53,55 @@ pub(crate) struct Transfer {
 }
 
 pub(super) async fn run(asked: Voters, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let client = session.connect().await?.client;
-    let view = match asked.voters {
+    let connected = if asked.wait { session.connect_to_wait().await? } else { session.connect().await? };
+    let client = &connected.client;
+    let mut view = match asked.voters {
         Some(voters) if !asked.dry_run => client.set_voters(voters, asked.idempotency_key).await?,
         _ => client.members().await?,
     };
     let wanted = asked.voters.unwrap_or(view.voters_wanted);
-    let voting = view.members.iter().filter(|member| member.role.votes()).count();
-    output.say(words(voting, wanted.into(), asked.dry_run));
+    output.say(words(voting(&view), wanted.into(), asked.dry_run));
     warn_if_changing(&view, output);
+    if asked.wait && !is_complete(&view, wanted)? {
+        output.say(waiting_words(&view));
+        view = session.patiently(ATTEMPT, wait_for_voters(client, wanted)).await?;
+        output.say(words(voting(&view), wanted.into(), false));
+    }
     printed(output, &document(&view), Exit::OK)
+}
+
+async fn wait_for_voters(client: &Client, wanted: u8) -> Result<MembersView, Fault> {
+    loop {
+        let view = client.members().await?;
+        if is_complete(&view, wanted)? {
+            return Ok(view);
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Whether the change to `wanted` voters is committed. Fails if the cluster no longer aims for that number.
+fn is_complete(view: &MembersView, wanted: u8) -> Result<bool, Fault> {
+    if view.voters_wanted != wanted {
+        let message = format!("{ATTEMPT}: another command has set their number to {}", view.voters_wanted);
+        return Err(Fault::new(Exit::CONFLICT, "voters_changed", message)
+            .hint("To wait for the new number, run: quorla cluster voters --wait"));
+    }
+    Ok(voting(view) == usize::from(wanted) && !view.is_changing)
+}
+
+fn voting(view: &MembersView) -> usize {
+    view.members.iter().filter(|member| member.role.votes()).count()
+}
+
+/// Says so if the wait can't end without more nodes.
+fn waiting_words(view: &MembersView) -> String {
+    let usable = view.members.iter().filter(|member| member.role.votes() || (member.up && member.wish.is_none()));
+    let nodes: BTreeSet<_> = usable.map(|member| &member.node).collect();
+    match usize::from(view.voters_wanted).saturating_sub(nodes.len()) {
+        0 => "quorla: waiting until the change is complete".to_owned(),
+        missing => format!("quorla: waiting, but there are too few nodes; start {missing} more"),
+    }
 }
 
 fn words(voting: usize, wanted: usize, dry_run: bool) -> String {
@@ -77,7 +126,23 @@ pub(super) async fn transfer(asked: Transfer, session: &Session, output: &Output
 
 #[cfg(test)]
 mod tests {
-    use super::words;
+    use super::{MembersView, is_complete, words};
+
+    #[test]
+    fn a_wait_ends_when_the_change_is_committed_or_replaced() {
+        let voter = serde_json::json!({"node": "n", "role": "voter", "reachable": true, "up": true});
+        for (voting, voters_wanted, is_changing, expected) in [
+            (3, 3, false, Some(true)),
+            (3, 3, true, Some(false)),
+            (1, 3, false, Some(false)),
+            (5, 3, false, Some(false)),
+            (3, 5, false, None),
+        ] {
+            let members = vec![serde_json::from_value(voter.clone()).unwrap(); voting];
+            let view = MembersView { voters_wanted, members, is_changing };
+            assert_eq!(is_complete(&view, 3).ok(), expected, "{view:?}");
+        }
+    }
 
     #[test]
     fn what_a_number_of_voters_changes_is_said() {

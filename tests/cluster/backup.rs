@@ -100,8 +100,11 @@ async fn a_small_backup_shows_its_size_in_kibibytes() {
 async fn a_file_is_refused_as_the_target() {
     let trial = Trial::start(settings(1)).await;
     let file = tempfile::NamedTempFile::new().unwrap();
-    let said = super::node_life::told(&Shell::of(&trial), &["backup", "create", &text(file.path())], 1).await;
-    assert!(said.contains("it is a file") && said.contains("code: storage_unusable"), "{said}");
+    let reason = format!("{} is a file", text(file.path()));
+    for target in [file.path(), &file.path().join("below")] {
+        let said = super::node_life::told(&Shell::of(&trial), &["backup", "create", &text(target)], 1).await;
+        assert!(said.contains(&reason) && said.contains("code: storage_unusable"), "{said}");
+    }
     trial.stop().await;
 }
 

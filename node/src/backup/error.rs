@@ -21,7 +21,7 @@ pub enum BackupError {
         reason: String,
     },
     /// A file is in the place of the directory for a new backup.
-    #[error("open the backup target {path}: it is a file, not a directory")]
+    #[error("open the backup target: {path} is a file, not a directory")]
     TargetIsFile {
         /// The file.
         path: PathBuf,

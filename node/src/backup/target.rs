@@ -47,8 +47,8 @@ impl Vault {
     pub fn make(target: &str, key: Option<BackupKey>) -> Result<Self, BackupError> {
         if !target.contains("://") {
             let path = FilePath::new(target);
-            if path.is_file() {
-                return Err(BackupError::TargetIsFile { path: path.to_owned() });
+            if let Some(file) = path.ancestors().find(|part| part.is_file()) {
+                return Err(BackupError::TargetIsFile { path: file.to_owned() });
             }
             std::fs::create_dir_all(path).map_err(BackupError::file("create", path))?;
         }

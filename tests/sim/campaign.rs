@@ -99,7 +99,7 @@ pub(super) struct Failure {
     pub(super) what: String,
 }
 
-/// Runs these seeds until one fails that counts; the lowest of those that ran, and what happened in all.
+/// Runs these seeds until `counts` accepts a failure. Returns the failure with the lowest seed, and the census of all runs.
 pub(super) fn run_seeds(
     seeds: Range<u64>,
     defect: Defect,

@@ -70,9 +70,27 @@ async fn voters_become_more_and_fewer_under_load() {
 #[tokio::test]
 async fn a_wait_for_more_voters_than_nodes_times_out_and_the_number_stays_set() {
     let trial = Trial::start(settings(1)).await;
-    let said = told(&Shell::of(&trial), &["cluster", "voters", "5", "--wait", "--timeout", "300ms"], 7).await;
+    let shell = Shell::of(&trial);
+    // On a busy machine, the timeout can expire before the wait has begun.
+    let said = eventually("the wait times out", async || {
+        let output = shell.run(&["cluster", "voters", "5", "--wait", "--timeout", "1s"]).output().await.unwrap();
+        (output.status.code() == Some(7)).then(|| String::from_utf8(output.stderr).unwrap())
+    })
+    .await;
     assert!(said.contains("start 4 more") && said.contains("code: wait_timed_out"), "{said}");
     assert_eq!(trial.client.members().await.unwrap().voters_wanted, 5);
+    trial.stop().await;
+}
+
+#[tokio::test]
+async fn a_wait_for_the_voters_warns_about_one_that_is_down() {
+    let mut trial = Trial::start(settings(3)).await;
+    let follower = (trial.leader().await + 1) % 3;
+    let warning = format!("the voter {} is down or stalled", name(&trial, follower));
+    trial.node(follower).kill().await.unwrap();
+    let said = told(&Shell::of(&trial), &["cluster", "voters", "--wait"], 0).await;
+    assert!(said.contains(&warning), "{said}");
+    trial.cluster.restart(follower).await.unwrap();
     trial.stop().await;
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use quorla_client::{Client, MembersView};
 
-use super::members::{document, warn_if_changing};
+use super::members::{document, is_working_voter, warn_if_changing};
 use crate::dev::voters;
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -22,8 +22,9 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster voters           
     3 voters survive the loss of one, 5 the loss of two; each write waits for a majority. More nodes get a vote as \
     soon as they have a complete copy of the ledger; copying starts within half a minute. Nodes that lose their vote \
     continue as learners.\n\n\
-    Do not stop a voter until the change is complete; --wait waits for that. Without COUNT, it waits for a change that \
-    was requested earlier. A timeout or Ctrl-C ends only the wait: the change continues.";
+    Do not stop a voter until the change is complete; --wait waits for that, even while nodes are missing. Without COUNT, \
+    it waits for the number that is already set. A timeout, Ctrl-C or a lost quorum ends only the wait: the number stays \
+    set.";
 
 pub(super) const TRANSFER_EXAMPLES: &str = "Examples:\n  quorla cluster transfer-leader\n  quorla cluster transfer-leader n2\n\n\
     Writes pause for some milliseconds. Without a name, an up-to-date voter becomes the leader; voters that are \
@@ -34,7 +35,7 @@ pub(crate) struct Voters {
     /// Number of voters: 1, 3 or 5 [default: only show the current number]
     #[arg(value_name = "COUNT", value_parser = voters)]
     voters: Option<u8>,
-    /// Wait until that many nodes vote; the exit code is 7 if --timeout expires first
+    /// Wait until the change is complete; the exit code is 7 if --timeout expires first
     #[arg(long, conflicts_with = "dry_run")]
     wait: bool,
     /// Show what would change, and change nothing
@@ -53,26 +54,40 @@ pub(crate) struct Transfer {
 }
 
 pub(super) async fn run(asked: Voters, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let connected = if asked.wait { session.connect_to_wait().await? } else { session.connect().await? };
-    let client = &connected.client;
+    let client = session.connect().await?.client;
     let mut view = match asked.voters {
         Some(voters) if !asked.dry_run => client.set_voters(voters, asked.idempotency_key).await?,
         _ => client.members().await?,
     };
     let wanted = asked.voters.unwrap_or(view.voters_wanted);
-    output.say(words(voting(&view), wanted.into(), asked.dry_run));
+    let voted_before = voting(&view);
+    output.say(words(voted_before, wanted.into(), asked.dry_run));
     warn_if_changing(&view, output);
-    if asked.wait && !is_complete(&view, wanted)? {
-        output.say(waiting_words(&view));
-        view = session.patiently(ATTEMPT, wait_for_voters(client, wanted)).await?;
-        output.say(words(voting(&view), wanted.into(), false));
+    let missing = usize::from(wanted).saturating_sub(possible_voters(&view));
+    if missing > 0 && (asked.wait || asked.voters.is_some()) {
+        output.say(format!("warning: there are too few nodes for {wanted} voters; start {missing} more"));
+    }
+    if asked.wait {
+        view = session.patiently(ATTEMPT, wait_for_voters(&client, wanted)).await.map_err(with_timeout_hint)?;
+        if voting(&view) != voted_before {
+            output.say(words(voting(&view), wanted.into(), false));
+        }
+    }
+    for voter in view.members.iter().filter(|member| member.role.votes() && !is_working_voter(member)) {
+        output
+            .say(format!("warning: the voter {} is down or stalled; check it before you stop another one", voter.node));
     }
     printed(output, &document(&view), Exit::OK)
 }
 
 async fn wait_for_voters(client: &Client, wanted: u8) -> Result<MembersView, Fault> {
     loop {
-        let view = client.members().await?;
+        let mut view = client.members().await?;
+        if view.voters_wanted != wanted {
+            // A new leader may not have applied the number yet. Unlike the list of members, that of nodes waits until it has.
+            client.nodes().await?;
+            view = client.members().await?;
+        }
         if is_complete(&view, wanted)? {
             return Ok(view);
         }
@@ -83,25 +98,30 @@ async fn wait_for_voters(client: &Client, wanted: u8) -> Result<MembersView, Fau
 /// Whether the change to `wanted` voters is committed. Fails if the cluster no longer aims for that number.
 fn is_complete(view: &MembersView, wanted: u8) -> Result<bool, Fault> {
     if view.voters_wanted != wanted {
-        let message = format!("{ATTEMPT}: another command has set their number to {}", view.voters_wanted);
+        let message = format!("{ATTEMPT}: another command has set the number of voters to {}", view.voters_wanted);
         return Err(Fault::new(Exit::CONFLICT, "voters_changed", message)
             .hint("To wait for the new number, run: quorla cluster voters --wait"));
     }
     Ok(voting(view) == usize::from(wanted) && !view.is_changing)
 }
 
+fn with_timeout_hint(fault: Fault) -> Fault {
+    match fault.exit {
+        Exit::WAIT_TIMED_OUT => {
+            fault.hint("The number stays set. Check that enough nodes are running: quorla cluster status")
+        }
+        _ => fault,
+    }
+}
+
 fn voting(view: &MembersView) -> usize {
     view.members.iter().filter(|member| member.role.votes()).count()
 }
 
-/// Says so if the wait can't end without more nodes.
-fn waiting_words(view: &MembersView) -> String {
-    let usable = view.members.iter().filter(|member| member.role.votes() || (member.up && member.wish.is_none()));
-    let nodes: BTreeSet<_> = usable.map(|member| &member.node).collect();
-    match usize::from(view.voters_wanted).saturating_sub(nodes.len()) {
-        0 => "quorla: waiting until the change is complete".to_owned(),
-        missing => format!("quorla: waiting, but there are too few nodes; start {missing} more"),
-    }
+/// How many nodes vote, or could get a vote.
+fn possible_voters(view: &MembersView) -> usize {
+    let possible = view.members.iter().filter(|member| member.role.votes() || (member.up && member.wish.is_none()));
+    possible.map(|member| &member.node).collect::<BTreeSet<_>>().len()
 }
 
 fn words(voting: usize, wanted: usize, dry_run: bool) -> String {
@@ -109,6 +129,7 @@ fn words(voting: usize, wanted: usize, dry_run: bool) -> String {
     let would = if dry_run { "would" } else { "will" };
     match wanted {
         _ if voting == wanted => now,
+        _ if voting == wanted + 1 => format!("{now}; 1 {would} lose its vote and continue as a learner"),
         _ if voting > wanted => format!("{now}; {} {would} lose their vote and continue as learners", voting - wanted),
         _ => format!("{now}; {wanted} {would}, as soon as enough nodes have a complete copy of the ledger"),
     }
@@ -126,21 +147,21 @@ pub(super) async fn transfer(asked: Transfer, session: &Session, output: &Output
 
 #[cfg(test)]
 mod tests {
-    use super::{MembersView, is_complete, words};
+    use super::{Exit, MembersView, is_complete, words};
 
     #[test]
     fn a_wait_ends_when_the_change_is_committed_or_replaced() {
         let voter = serde_json::json!({"node": "n", "role": "voter", "reachable": true, "up": true});
         for (voting, voters_wanted, is_changing, expected) in [
-            (3, 3, false, Some(true)),
-            (3, 3, true, Some(false)),
-            (1, 3, false, Some(false)),
-            (5, 3, false, Some(false)),
-            (3, 5, false, None),
+            (3, 3, false, Ok(true)),
+            (3, 3, true, Ok(false)),
+            (1, 3, false, Ok(false)),
+            (5, 3, false, Ok(false)),
+            (3, 5, false, Err((Exit::CONFLICT, "voters_changed"))),
         ] {
             let members = vec![serde_json::from_value(voter.clone()).unwrap(); voting];
             let view = MembersView { voters_wanted, members, is_changing };
-            assert_eq!(is_complete(&view, 3).ok(), expected, "{view:?}");
+            assert_eq!(is_complete(&view, 3).map_err(|fault| (fault.exit, fault.code)), expected, "{view:?}");
         }
     }
 
@@ -149,6 +170,7 @@ mod tests {
         for (voting, wanted, dry_run, expected) in [
             (1, 1, false, "1 node votes"),
             (3, 5, true, "3 nodes vote; 5 would, as soon as enough nodes have a complete copy of the ledger"),
+            (2, 1, false, "2 nodes vote; 1 will lose its vote and continue as a learner"),
             (5, 3, false, "5 nodes vote; 2 will lose their vote and continue as learners"),
         ] {
             assert_eq!(words(voting, wanted, dry_run), expected);

@@ -6,8 +6,8 @@
 # headers. Here the call for the first file of a group compiles the whole group, and the calls for the others write
 # empty objects. The groups follow from RocksDB's list of sources alone, so the calls need not be coordinated.
 #
-# Cargo does not notice changes of this script. After changing it, run `cargo clean -p librocksdb-sys`, both with and
-# without `--release`.
+# Cargo does not notice changes of this script or of crc32c.cc. After changing them, run `cargo clean -p librocksdb-sys`,
+# both with and without `--release`, and delete target/package/build.
 set -euo pipefail
 sources=rocksdb_lib_sources.txt # in the folder of the package, where its build script runs
 
@@ -16,7 +16,7 @@ sources=rocksdb_lib_sources.txt # in the folder of the package, where its build 
 #
 # These files run for each record that is written, flushed or compacted. Calls between them can be inlined.
 per_record=(arena block block_based_table_builder block_based_table_iterator block_builder builder coding
-    compaction_iterator compaction_job compaction_merging_iterator compaction_outputs comparator concurrent_arena crc32c
+    compaction_iterator compaction_job compaction_merging_iterator compaction_outputs comparator concurrent_arena
     crc32c_arm64 dbformat dynamic_bloom filter_policy flush_block_policy full_filter_block hash index_builder memtable
     meta_blocks output_validator random range_del_aggregator skiplistrep slice sst_partitioner status
     subcompaction_state table_properties_collector version_edit write_batch xxhash)
@@ -34,9 +34,11 @@ file=${!#} # the build script names it last
 # be inlined. Run-time type information is left out, as in RocksDB's own release builds.
 set -- "${@:1:$#-1}" -DNPERF_CONTEXT -DNIOSTATS_CONTEXT -fno-semantic-interposition -fno-rtti "$file"
 
+[ "$file" != rocksdb/util/crc32c.cc ] || exec "${@:1:$#-1}" "${0%/*}/crc32c.cc"
+
 # The build script compiles its own copy of build_version.cc. compression.cc is compiled alone: it includes a header
 # from the folder of the build profile, so ccache can't reuse its object for another profile.
-files=$(grep -vxE 'util/(build_version|compression)\.cc' "$sources" | sed 's|^|rocksdb/|')
+files=$(grep -vxE 'util/(build_version|compression|crc32c)\.cc' "$sources" | sed 's|^|rocksdb/|')
 grep -qxF "$file" <<<"$files" || exec "$@"
 
 # Prints a regular expression for the paths with these names.

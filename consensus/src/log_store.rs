@@ -17,6 +17,7 @@ use crate::codec;
 use crate::keys::{self, GroupId, Meta};
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
+mod blobs;
 mod cache;
 mod database;
 mod last_write;

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use rocksdb::{DB, DBCompressionType, DBRecoveryMode, LogLevel, Options, ReadOptions, WriteBufferManager};
 use rustix::process::{Resource, getrlimit};
 
+use super::blobs::{self, EarlierBlobs};
 use super::last_write::LastWrite;
 use super::mark::{self, GroupMark, MarkFile};
 use super::writer::{Job, Writer};
@@ -126,6 +127,7 @@ impl LogDatabase {
         let marks = MarkFile::open(path).map_err(mark_error)?;
         let last_write = LastWrite::open(path).map_err(mark_error)?;
         let rocks_path = path.join("rocks");
+        let earlier_blobs = EarlierBlobs::list(&rocks_path);
         let rocks = DB::open(&options(buffers), &rocks_path).map_err(|error| open_error(path, &error))?;
         let shared = Arc::new(Progress::default());
         assert_effective_options(&rocks_path)?;
@@ -141,6 +143,7 @@ impl LogDatabase {
         if let Some(loss) = loss {
             return Err(LogDatabaseError::Lost { path: path.to_path_buf(), loss });
         }
+        earlier_blobs.delete_unfinished();
         database.writer.start(marks).map_err(mark_error)?;
         Ok(Arc::new(database))
     }
@@ -234,6 +237,7 @@ pub(super) fn options(buffers: &WriteBufferManager) -> Options {
     options.set_recycle_log_file_num(RECYCLED_FILES);
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     options.set_paranoid_checks(true);
+    blobs::enable(&mut options);
     quiet(&mut options);
     options
 }
@@ -303,66 +307,4 @@ fn assert_effective_options(path: &Path) -> Result<(), LogDatabaseError> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::log_store::padding::{BLOCK_BYTES, newest_wal};
-    use crate::types::LeaderId;
-
-    #[test]
-    fn the_limit_of_open_files_follows_that_of_the_process() {
-        assert_eq!([Some(1_024), Some(65_536), None].map(open_files_max), [256, 8_192, i32::MAX]);
-    }
-
-    /// Writes 96 entries after the purge point, fills one block of the WAL with zeros, and returns the reported loss.
-    fn loss_after_zeroing(purged: Option<u64>, block_index: usize) -> String {
-        let directory = tempfile::tempdir().unwrap();
-        let buffers = WriteBufferManager::new_write_buffer_manager(64 << 20, false);
-        let rocks = DB::open(&options(&buffers), directory.path().join("rocks")).unwrap();
-        let first = purged.map_or(0, |purged| purged + 1);
-        // With its headers, each write takes 1 KiB. No entry spans two blocks, so RocksDB reports no corruption.
-        (first..first + 96).for_each(|index| rocks.put(keys::entry(GroupId(0), index), [1; 986]).unwrap());
-        if let Some(index) = purged {
-            let purged = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index };
-            rocks.put(keys::meta(GroupId(0), Meta::Purged), crate::codec::encode(&purged).unwrap()).unwrap();
-        }
-        let wal = newest_wal(rocks.path()).unwrap();
-        drop(rocks);
-        let mut bytes = std::fs::read(&wal).unwrap();
-        bytes[block_index * BLOCK_BYTES..][..BLOCK_BYTES].fill(0);
-        std::fs::write(&wal, bytes).unwrap();
-        let opened = LogDatabase::open(directory.path(), &buffers, FatalSignal::default());
-        let Err(LogDatabaseError::Lost { loss, .. }) = opened else { panic!("the gap is not noticed") };
-        loss
-    }
-
-    #[test]
-    fn a_log_with_a_block_of_zeros_between_its_entries_is_refused() {
-        assert_eq!(loss_after_zeroing(None, 1), "entry 31 is followed by entry 64");
-        assert_eq!(loss_after_zeroing(Some(99), 1), "entry 131 is followed by entry 164");
-    }
-
-    #[test]
-    fn a_log_that_lost_its_first_entries_is_refused() {
-        assert_eq!(loss_after_zeroing(None, 0), "it begins with entry 32 instead of entry 0");
-        assert_eq!(loss_after_zeroing(Some(99), 0), "it begins with entry 132 instead of entry 100");
-    }
-
-    #[test]
-    fn table_files_stay_open_below_that_limit() {
-        let directory = tempfile::tempdir().unwrap();
-        let mut options = Options::default();
-        options.create_if_missing(true);
-        options.set_disable_auto_compactions(true);
-        quiet(&mut options);
-        options.set_max_open_files(OPEN_FILES_MIN);
-        let rocks = DB::open(&options, directory.path()).unwrap();
-        for key in 0..230_u8 {
-            rocks.put([key], []).unwrap();
-            rocks.flush().unwrap();
-        }
-        (0..230).for_each(|key| assert!(rocks.get([key]).unwrap().is_some()));
-        let open = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|file| file.ok()?.path().read_link().ok());
-        let is_table = |path: &PathBuf| path.starts_with(directory.path()) && path.extension() == Some("sst".as_ref());
-        assert_eq!(open.filter(is_table).count(), 230);
-    }
-}
+mod tests;

@@ -1,7 +1,7 @@
-//! Keeps large entries in RocksDB's blob files, so that compactions need not copy them.
+//! Keeps large entries in RocksDB's blob files, so that compactions need not copy them, and cleans up after a crash.
 //!
-//! Each flushed table file holds the commit point, so it overlaps the others, and a compaction writes it again. For an entry in
-//! a blob file, the table file holds only a reference. RocksDB deletes a blob file when no reference to it is left.
+//! All flushed table files hold the commit point, so their key ranges overlap, and a compaction writes them again. For an entry
+//! in a blob file, the table file holds only a reference. RocksDB deletes a blob file when no reference to it is left.
 
 use std::fs::{self, File};
 use std::io;
@@ -12,13 +12,16 @@ use rocksdb::Options;
 
 /// Smaller entries stay in table files, because each blob needs its own read.
 const BLOB_BYTES_MIN: u64 = 1 << 10;
-/// Each compaction also rewrites the newest table file, so these are kept small.
+/// Each compaction also rewrites the newest table file, so table files are kept small.
 const TABLE_BYTES: u64 = 4 << 20;
+
+// From RocksDB's db/blob/blob_log_format.h. A test checks that complete files are recognized.
 const HEADER_BYTES: u64 = 30;
 const FOOTER_BYTES: u64 = 32;
 /// The first bytes of the footer, which RocksDB writes when a blob file is complete.
 const FOOTER_START: [u8; 4] = 0x0024_8F37_u32.to_le_bytes();
 
+/// Turns blob files on, and fits reads and compactions to them.
 pub(super) fn enable(options: &mut Options) {
     options.set_enable_blob_files(true);
     options.set_min_blob_size(BLOB_BYTES_MIN);
@@ -33,7 +36,7 @@ pub(super) fn enable(options: &mut Options) {
 pub(super) struct EarlierBlobs(Vec<PathBuf>);
 
 impl EarlierBlobs {
-    /// The directory need not exist yet.
+    /// Ignores errors: the directory need not exist yet, and a file that is missed now is found at the next start.
     pub(super) fn list(directory: &Path) -> Self {
         let files = fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.path());
         Self(files.filter(|path| path.extension().is_some_and(|extension| extension == "blob")).collect())
@@ -44,14 +47,21 @@ impl EarlierBlobs {
     /// Call this only after all entries were read. Before that, a file without a footer may be a damaged one that is needed (R2).
     pub(super) fn delete_unfinished(self) {
         for path in self.0 {
-            let result = has_footer(&path).and_then(|has| if has { Ok(()) } else { fs::remove_file(&path) });
-            if let Err(error) = result
+            if let Err(error) = delete_if_unfinished(&path)
                 && error.kind() != io::ErrorKind::NotFound
             {
-                tracing::warn!(%error, path = %path.display(), "could not check or delete a file of the log");
+                tracing::warn!(%error, path = %path.display(), "could not check or delete a blob file; the next start tries again");
             }
         }
     }
+}
+
+fn delete_if_unfinished(path: &Path) -> io::Result<()> {
+    if !has_footer(path)? {
+        fs::remove_file(path)?;
+        tracing::info!(path = %path.display(), "deleted an unused blob file that a crash left unfinished");
+    }
+    Ok(())
 }
 
 fn has_footer(path: &Path) -> io::Result<bool> {

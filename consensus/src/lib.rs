@@ -14,6 +14,7 @@ pub mod directory;
 mod error;
 pub mod failpoints;
 mod fatal;
+mod files;
 mod forwarded;
 mod handover;
 mod keeper;

@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 
 use rocksdb::Options;
 
+use crate::files;
+
 /// Smaller entries stay in table files, because each blob needs its own read.
 const BLOB_BYTES_MIN: u64 = 1 << 10;
 /// Each compaction also rewrites the newest table file, so table files are kept small.
@@ -38,8 +40,7 @@ pub(super) struct EarlierBlobs(Vec<PathBuf>);
 impl EarlierBlobs {
     /// Ignores errors: the directory need not exist yet, and a file that is missed now is found at the next start.
     pub(super) fn list(directory: &Path) -> Self {
-        let files = fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.path());
-        Self(files.filter(|path| path.extension().is_some_and(|extension| extension == "blob")).collect())
+        Self(files::with_extension(directory, "blob").collect())
     }
 
     /// Deletes the files whose writing a crash has interrupted; RocksDB would keep them forever. A failure costs only space.

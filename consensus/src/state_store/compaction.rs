@@ -3,11 +3,12 @@
 //! A compaction rewrites much of what is stored near the new records, so a large state gains from fewer, larger compactions. In a
 //! small state, waiting would only keep deleted records on disk longer. The choice changes no record, so replicas may differ.
 
-use std::fs;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
 use rocksdb::DB;
+
+use crate::files;
 
 /// About the compressed size of one flush.
 const FLUSH_BYTES: u64 = 4 << 20;
@@ -46,9 +47,7 @@ fn flush_range(state_bytes: u64) -> RangeInclusive<u64> {
 
 /// The size of the table files in a directory. Files that can't be read count as empty: a compaction may just have deleted them.
 fn table_bytes(path: &Path) -> u64 {
-    let files = fs::read_dir(path).into_iter().flatten().flatten();
-    let tables = files.filter(|file| file.path().extension().is_some_and(|extension| extension == "sst"));
-    tables.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
+    files::with_extension(path, "sst").filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
 }
 
 fn options(flushes: u64) -> [(&'static str, String); 4] {
@@ -79,7 +78,7 @@ mod tests {
 
     /// Makes the state look that large, with a sparse file that RocksDB ignores.
     fn set_size(database: &StateDb, bytes: u64) {
-        fs::File::create(database.path().join("sparse.sst")).unwrap().set_len(bytes).unwrap();
+        std::fs::File::create(database.path().join("sparse.sst")).unwrap().set_len(bytes).unwrap();
     }
 
     /// Flushes that many files, and returns how many are still waiting when RocksDB has nothing left to do.

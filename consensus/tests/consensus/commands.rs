@@ -10,6 +10,8 @@ use quorla_ledger::trust::NewRoot;
 use quorla_ledger::units::{Bytes, MilliCpu};
 
 pub const CLUSTER: ClusterId = ClusterId(0xC1);
+/// The version that registered nodes know. The leader refuses newer commands before they reach the log.
+const NODE_COMMAND_VERSION: u8 = 1;
 
 pub fn found(node: [u8; 32], storage: StorageId) -> Vec<u8> {
     let root = NewRoot { id: RootId([1; 32]), certificate: vec![1], cross: None, wrapped_key: Vec::new() };
@@ -26,7 +28,7 @@ pub fn register(number: u64) -> Vec<u8> {
         capacity,
         labels: BTreeMap::new(),
         boot: BootId(u128::from(number)),
-        command_version: 1,
+        command_version: NODE_COMMAND_VERSION,
         host: None,
     }))
 }
@@ -40,7 +42,7 @@ pub fn key_of(number: u64) -> NodeKey {
 /// Changes nothing but the log: for tests that need many bytes or entries.
 pub fn noise(bytes: usize) -> Vec<u8> {
     let mut command = vec![0; bytes.max(2)];
-    command[0] = quorla_ledger::command::COMMAND_VERSION;
+    command[0] = NODE_COMMAND_VERSION;
     command[1] = 0xFF;
     command
 }

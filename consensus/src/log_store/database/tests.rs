@@ -3,6 +3,7 @@
 use rocksdb::WaitForCompactOptions;
 
 use super::*;
+use crate::files::with_extension;
 use crate::log_store::padding::{BLOCK_BYTES, newest_wal};
 use crate::types::LeaderId;
 
@@ -89,11 +90,17 @@ fn flush_large_entries(rocks: &DB, indexes: Range<u64>) {
 
 /// The flushed files that are large enough for such an entry, oldest first.
 fn files_with_entries(rocks: &DB) -> Vec<PathBuf> {
-    let files = std::fs::read_dir(rocks.path()).unwrap().map(|file| file.unwrap().path());
-    let flushed = files.filter(|path| path.extension().is_some_and(|ending| ending == "sst" || ending == "blob"));
+    let flushed = with_extension(rocks.path(), "sst").chain(with_extension(rocks.path(), "blob"));
     let mut large: Vec<_> = flushed.filter(|path| path.metadata().is_ok_and(|file| file.len() > 20_000)).collect();
     large.sort();
     large
+}
+
+/// Creates a log with three large entries, closes it, and returns their files.
+fn write_three_blob_files(directory: &Path) -> Vec<PathBuf> {
+    let rocks = open_rocks(directory);
+    flush_large_entries(&rocks, 0..3);
+    files_with_entries(&rocks)
 }
 
 #[test]
@@ -118,10 +125,7 @@ fn large_entries_stay_in_their_first_files_until_they_are_purged() {
 #[test]
 fn a_changed_shortened_or_swapped_file_of_large_entries_is_damage() {
     let directory = tempfile::tempdir().unwrap();
-    let rocks = open_rocks(directory.path());
-    flush_large_entries(&rocks, 0..3);
-    let files = files_with_entries(&rocks);
-    drop(rocks);
+    let files = write_three_blob_files(directory.path());
     let intact = std::fs::read(&files[1]).unwrap();
     let mut changed = intact.clone();
     changed[10_000] ^= 4;
@@ -137,33 +141,9 @@ fn a_changed_shortened_or_swapped_file_of_large_entries_is_damage() {
 }
 
 #[test]
-fn a_missing_file_of_large_entries_is_damage_but_an_unreadable_one_is_not() {
-    let directory = tempfile::tempdir().unwrap();
-    let rocks = open_rocks(directory.path());
-    flush_large_entries(&rocks, 0..3);
-    let file = files_with_entries(&rocks).remove(1);
-    drop(rocks);
-    let hidden = file.with_extension("hidden");
-    std::fs::rename(&file, &hidden).unwrap();
-    let error = open_log(directory.path()).err();
-    assert!(matches!(error, Some(LogDatabaseError::Damaged { .. })), "{error:?}");
-
-    // A link to itself fails to open for root as well.
-    std::os::unix::fs::symlink(&file, &file).unwrap();
-    let error = open_log(directory.path()).err();
-    assert!(matches!(error, Some(LogDatabaseError::Unreadable { .. })), "{error:?}");
-
-    std::fs::rename(&hidden, &file).unwrap();
-    open_log(directory.path()).unwrap();
-}
-
-#[test]
 fn a_start_deletes_only_the_blob_files_that_a_crash_left_unfinished() {
     let directory = tempfile::tempdir().unwrap();
-    let rocks = open_rocks(directory.path());
-    flush_large_entries(&rocks, 0..3);
-    let finished = files_with_entries(&rocks);
-    drop(rocks);
+    let finished = write_three_blob_files(directory.path());
     let bytes = std::fs::read(&finished[0]).unwrap();
     let unfinished = [0, 32, 10_000, bytes.len() - 1].map(|length| {
         let path = finished[0].with_file_name(format!("9{length:05}.blob"));

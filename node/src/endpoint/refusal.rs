@@ -45,7 +45,7 @@ pub enum Refusal {
     WrongCluster,
     /// Too many connections.
     TooMany,
-    /// The other side is shutting down, or not ready.
+    /// The node is starting or shutting down, or no majority answered when it checked a token.
     Unavailable,
     /// No answer in time.
     TimedOut,
@@ -137,7 +137,7 @@ impl fmt::Display for Refusal {
             }
             Self::WrongCluster => f.write_str("the certificate is of another cluster or carries no role"),
             Self::TooMany => f.write_str("too many connections"),
-            Self::Unavailable => f.write_str("the node is starting or shutting down"),
+            Self::Unavailable => f.write_str("the node is starting, is shutting down, or can't reach a majority"),
             Self::TimedOut => f.write_str("no answer in time"),
             Self::Closed => f.write_str("the other side closed the connection"),
             Self::Other(why) => f.write_str(why),

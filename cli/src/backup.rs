@@ -101,6 +101,9 @@ async fn list(place: &Place, output: &Output) -> Result<Exit, Fault> {
         return Err(fault(error));
     }
     unreadable.iter().for_each(|error| output.say(error));
+    if backups.is_empty() {
+        output.say(format!("no backups in {}; a target with backups contains backups/ and pieces/", place.target));
+    }
     let mut table = Table::new(["NAME", "MADE", "ENTRY", "SIZE", "SEALED", "BY"]);
     for backup in &backups {
         table.row([
@@ -140,7 +143,7 @@ fn summary(backup: &Backup) -> serde_json::Value {
 fn fault(error: BackupError) -> Fault {
     let exit = match error {
         BackupError::NoBackup { .. } => Exit::NOT_FOUND,
-        BackupError::Target { .. } | BackupError::NotSealed { .. } => Exit::USAGE,
+        BackupError::Target { .. } | BackupError::NoDirectory { .. } | BackupError::NotSealed { .. } => Exit::USAGE,
         BackupError::Key { .. } => Exit::DENIED,
         _ => Exit::OTHER,
     };

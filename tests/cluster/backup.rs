@@ -101,11 +101,26 @@ async fn a_file_is_refused_as_the_target() {
     let trial = Trial::start(settings(1)).await;
     let file = tempfile::NamedTempFile::new().unwrap();
     let reason = format!("{} is a file", text(file.path()));
-    for target in [file.path(), &file.path().join("below")] {
+    for target in [file.path(), &file.path().join(""), &file.path().join("below")] {
         let said = super::node_life::told(&Shell::of(&trial), &["backup", "create", &text(target)], 1).await;
         assert!(said.contains(&reason) && said.contains("code: storage_unusable"), "{said}");
     }
     trial.stop().await;
+}
+
+#[tokio::test]
+async fn a_file_or_a_missing_directory_is_refused_with_its_cause() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for (target, exit, code, cause) in [
+        (text(file.path()), 1, "backup_target_unusable", "is a file"),
+        (format!("file://{}", text(file.path())), 1, "backup_target_unusable", "is a file"),
+        (text(&file.path().with_extension("missing")), 2, "backup_target_invalid", "No such file or directory"),
+    ] {
+        for command in ["list", "verify"] {
+            let said = super::node_life::told(&Shell::of_nobody(), &["backup", command, &target], exit).await;
+            assert!(said.contains(cause) && said.contains(code), "{said}");
+        }
+    }
 }
 
 #[tokio::test]

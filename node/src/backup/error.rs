@@ -21,10 +21,24 @@ pub enum BackupError {
         reason: String,
     },
     /// A file is in the place of the directory for a new backup.
-    #[error("open the backup target: {path} is a file, not a directory")]
+    #[error("open the backup target: {path} is a file or a broken link, not a directory")]
     TargetIsFile {
         /// The file.
         path: PathBuf,
+    },
+    /// A file was named as the directory with the backups. Separate from `TargetIsFile`, because it has another error code.
+    #[error("open the backup target: {path} is a file, not a directory")]
+    OpenedFile {
+        /// The file.
+        path: PathBuf,
+    },
+    /// The directory with the backups does not exist, or can't be reached.
+    #[error("open the backup target {path}: {source}")]
+    NoDirectory {
+        /// As it was given.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
     },
     /// The target can't be read or written.
     #[error("{attempt} {place}: {source}")]
@@ -133,8 +147,8 @@ impl BackupError {
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
-            Self::Target { .. } => "backup_target_invalid",
-            Self::Store { .. } | Self::Claim { .. } => "backup_target_unusable",
+            Self::Target { .. } | Self::NoDirectory { .. } => "backup_target_invalid",
+            Self::Store { .. } | Self::Claim { .. } | Self::OpenedFile { .. } => "backup_target_unusable",
             Self::NoBackup { .. } => "backup_not_found",
             Self::Key { .. } | Self::NotSealed { .. } => "backup_key_wrong",
             Self::Damaged { .. } => "backup_damaged",
@@ -152,6 +166,12 @@ impl BackupError {
     pub const fn hint(&self) -> Option<&'static str> {
         match self {
             Self::TargetIsFile { .. } => Some("Name a directory; it is created if it does not exist."),
+            Self::OpenedFile { .. } => {
+                Some("Name the directory that contains backups/ and pieces/. If this is an archive, unpack it first.")
+            }
+            Self::NoDirectory { .. } => {
+                Some("Check that the path is right, that you may read it, and that its disk is mounted.")
+            }
             Self::Key { .. } => Some("Give the key file that it was made with: --key FILE."),
             Self::Damaged { .. } => Some("Restore an older one (`quorla backup list`), and make a new one."),
             Self::Claim { .. } => Some(

@@ -46,8 +46,9 @@ impl Vault {
     /// As [`Vault::open`], and when the directory can't be made.
     pub fn make(target: &str, key: Option<BackupKey>) -> Result<Self, BackupError> {
         if !target.contains("://") {
-            let path = FilePath::new(target);
-            if let Some(file) = path.ancestors().find(|part| part.is_file()) {
+            // Without a trailing slash, which would make a file look missing.
+            let path = FilePath::new(target).components().as_path();
+            if let Some(file) = path.ancestors().find(|part| part.symlink_metadata().is_ok() && !part.is_dir()) {
                 return Err(BackupError::TargetIsFile { path: file.to_owned() });
             }
             std::fs::create_dir_all(path).map_err(BackupError::file("create", path))?;
@@ -59,7 +60,7 @@ impl Vault {
     /// the environment: the variables `AWS_*`, such as `AWS_ACCESS_KEY_ID` and `AWS_ENDPOINT`.
     ///
     /// # Errors
-    /// When it is neither.
+    /// When the path is missing or is a file, or the address is invalid.
     pub fn open(target: &str, key: Option<BackupKey>) -> Result<Self, BackupError> {
         Self::open_in(std::env::vars_os(), target, key)
     }
@@ -71,10 +72,17 @@ impl Vault {
     ) -> Result<Self, BackupError> {
         let invalid = |reason: String| BackupError::Target { target: target.to_owned(), reason };
         if !target.contains("://") {
+            check_directory(FilePath::new(target))?;
             let store = LocalFileSystem::new_with_prefix(target).map_err(|error| invalid(error.to_string()))?;
             return Ok(Self::over(Arc::new(store.with_fsync(true)), key));
         }
         let Address { url, is_local, path } = Address::read(target)?;
+        if is_local
+            && let Ok(path) = url.to_file_path()
+            && path.is_file()
+        {
+            return Err(BackupError::OpenedFile { path });
+        }
         let store: Arc<dyn ObjectStore> = match is_local {
             true => Arc::new(LocalFileSystem::new().with_fsync(true)),
             false => Arc::new(s3::open(&url, environment).map_err(invalid)?),
@@ -176,6 +184,12 @@ impl Vault {
             Err(error) => Err(BackupError::store("remove", place)(error)),
         }
     }
+}
+
+/// The store's own errors do not say why a directory can't be used.
+fn check_directory(path: &FilePath) -> Result<(), BackupError> {
+    let metadata = path.metadata().map_err(|source| BackupError::NoDirectory { path: path.to_owned(), source })?;
+    if metadata.is_dir() { Ok(()) } else { Err(BackupError::OpenedFile { path: path.to_owned() }) }
 }
 
 /// The address of a store that this program can speak to.

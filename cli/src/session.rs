@@ -165,13 +165,9 @@ impl Session {
         stalls: Option<Stalls>,
     ) -> Result<Connected, Fault> {
         options.on_stall = stalls.as_ref().map(Stalls::hook);
-        let addresses = options.addresses.join(", ");
-        let connecting = Client::connect(options);
         let client = match connect_ms_max {
-            None => connecting.await?,
-            Some(timeout_ms) => tokio::time::timeout(Duration::from_millis(timeout_ms), connecting)
-                .await
-                .map_err(|_| unreachable_within(timeout_ms, addresses))??,
+            None => Client::connect(options).await?,
+            Some(timeout_ms) => Client::connect_within(options, timeout_ms).await?,
         };
         if let Some(stalls) = stalls {
             stalls.tell(client.clone());
@@ -186,8 +182,4 @@ fn options_of(profile: &Profile) -> Options {
     let mut options = Options::from(profile);
     concat!("quorla-cli/", env!("CARGO_PKG_VERSION")).clone_into(&mut options.agent);
     options
-}
-
-fn unreachable_within(timeout_ms: u64, addresses: String) -> Error {
-    Error::Unavailable { attempted: "connect", addresses, reason: format!("none answered within {timeout_ms} ms") }
 }

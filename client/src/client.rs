@@ -90,6 +90,26 @@ impl Client {
     /// [`Error::Setup`] when the options make no client, [`Error::HandshakeRefused`] when client and server do not
     /// trust each other, [`Error::Unavailable`] when no server answers in time.
     pub async fn connect(options: Options) -> Result<Self, Error> {
+        Self::connect_noting(options, &mut None).await
+    }
+
+    /// Connects like [`Client::connect`], but gives up after `timeout_ms` at the latest, even in the middle of a try.
+    ///
+    /// # Errors
+    /// As [`Client::connect`]. After the timeout, the error says why the last finished try has failed.
+    pub async fn connect_within(options: Options, timeout_ms: u64) -> Result<Self, Error> {
+        let addresses = options.addresses.join(", ");
+        let mut last_failure = None;
+        let connecting = Self::connect_noting(options, &mut last_failure);
+        let connected = tokio::time::timeout(Duration::from_millis(timeout_ms), connecting).await;
+        connected.unwrap_or_else(|_| {
+            let reason = last_failure.unwrap_or_else(|| format!("none answered within {timeout_ms} ms"));
+            Err(Error::Unavailable { attempted: "connect", addresses, reason })
+        })
+    }
+
+    /// Keeps the reason of each failed try in `last_failure`, for a caller that stops waiting.
+    async fn connect_noting(options: Options, last_failure: &mut Option<String>) -> Result<Self, Error> {
         let identity = Arc::new(Identity::new(options.entry.clone())?);
         let dialer = Dialer::new(Arc::clone(&identity), options.agent.clone())?;
         let keeper = Keeper::start(dialer, &options);
@@ -98,7 +118,7 @@ impl Client {
         // The files of a node are its own to renew.
         let keeps = options.keeps_certificate && !matches!(options.entry, Entry::Member(_));
         let mut client = Self::new(keeper, identity, options, read);
-        client.first_connection(rules).await?;
+        client.first_connection(rules, last_failure).await?;
         client.certificate = keeps.then(|| Arc::new(CertificateKeeper::start(&client)));
         Ok(client)
     }
@@ -184,10 +204,14 @@ impl Client {
     /// [`Error::Unavailable`] or [`Error::HandshakeRefused`].
     pub async fn welcome(&self) -> Result<Welcome, Error> {
         let rules = self.inner.options.rules;
-        self.first_connection(rules).await.map(|connection| connection.welcome.clone())
+        self.first_connection(rules, &mut None).await.map(|connection| connection.welcome.clone())
     }
 
-    async fn first_connection(&self, rules: RetryRules) -> Result<Arc<Connection>, Error> {
+    async fn first_connection(
+        &self,
+        rules: RetryRules,
+        last_failure: &mut Option<String>,
+    ) -> Result<Arc<Connection>, Error> {
         let mut tries = Tries::new(rules, false);
         let since = Stopwatch::start();
         loop {
@@ -198,6 +222,7 @@ impl Client {
             if let Some(error) = error.rejection() {
                 return Err(error);
             }
+            *last_failure = Some(error.to_string());
             match tries.next(TryOutcome::<String>::NotSent, since.elapsed_ms(), rand::random()) {
                 Step::Retry { after_ms, .. } => tokio::time::sleep(Duration::from_millis(after_ms)).await,
                 _ => return Err(self.unavailable("connect", error.to_string())),

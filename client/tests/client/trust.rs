@@ -75,3 +75,13 @@ async fn a_server_that_is_stopping_is_left_for_another_one() {
     client.submit(JobRequest::new(["true"])).await.unwrap();
     assert_eq!(serving.seen().len(), 1);
 }
+
+#[tokio::test]
+async fn a_timeout_of_connecting_keeps_the_reason_of_the_last_try() {
+    let mut options = options(&Authority::new(), &[]);
+    // Each try fails at once, and only the timeout ends the retries.
+    options.addresses = vec!["127.0.0.1:no-port".to_owned()];
+    options.connect_timeout_ms = u64::MAX;
+    let error = Client::connect_within(options, 2_000).await.unwrap_err();
+    assert!(matches!(&error, Error::Unavailable { reason, .. } if reason.contains("invalid port")), "{error:?}");
+}

@@ -93,7 +93,7 @@ fn refused(refusal: &Refusal) -> Problem {
             Problem::from(ErrorBody::new(ErrorCode::Overloaded, refusal.to_string())).retry_after_ms(GUESSED_MS)
         }
         Refusal::Unavailable | Refusal::TimedOut => {
-            let message = format!("find out whose the token is: {refusal}");
+            let message = format!("check the token: {refusal}");
             ErrorBody::new(ErrorCode::NoQuorum, message).into()
         }
         _ => nobody(&refusal.to_string()),

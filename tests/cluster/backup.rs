@@ -99,10 +99,13 @@ async fn a_small_backup_shows_its_size_in_kibibytes() {
 #[tokio::test]
 async fn a_file_is_refused_as_the_target() {
     let trial = Trial::start(settings(1)).await;
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let reason = format!("{} is a file", text(file.path()));
-    for target in [file.path(), &file.path().join(""), &file.path().join("below")] {
-        let said = super::node_life::told(&Shell::of(&trial), &["backup", "create", &text(target)], 1).await;
+    let place = tempfile::tempdir().unwrap();
+    let path = |name| text(&place.path().join(name));
+    std::fs::write(path("file"), []).unwrap();
+    std::os::unix::fs::symlink("missing", path("link")).unwrap();
+    for (target, obstacle) in [("file", "file"), ("file/", "file"), ("file/below", "file"), ("link", "link")] {
+        let reason = format!("{} is a file or a broken link", path(obstacle));
+        let said = super::node_life::told(&Shell::of(&trial), &["backup", "create", &path(target)], 1).await;
         assert!(said.contains(&reason) && said.contains("code: storage_unusable"), "{said}");
     }
     trial.stop().await;
@@ -121,6 +124,14 @@ async fn a_file_or_a_missing_directory_is_refused_with_its_cause() {
             assert!(said.contains(cause) && said.contains(code), "{said}");
         }
     }
+}
+
+#[tokio::test]
+async fn an_empty_list_is_explained_on_stderr() {
+    let (shell, place) = (Shell::of_nobody(), tempfile::tempdir().unwrap());
+    let output = shell.run(&["backup", "list", &text(place.path()), "-o", "json"]).output().await.unwrap();
+    assert_eq!((output.status.code(), output.stdout.trim_ascii()), (Some(0), b"[]".as_slice()));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("no backups in"), "{output:?}");
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ pub enum BackupError {
         /// What is wrong with it.
         reason: String,
     },
-    /// A file is in the place of the directory for a new backup.
+    /// A file or a broken link is in the place of the directory for a new backup.
     #[error("open the backup target: {path} is a file or a broken link, not a directory")]
     TargetIsFile {
         /// The file.

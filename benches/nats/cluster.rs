@@ -1,18 +1,21 @@
 //! Three NATS servers on loopback, in a temporary directory, that sync every write.
 
 use std::fs::File;
-use std::net::TcpListener;
+use std::io::{self, Write as _};
+use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::connection::Connection;
 
 const SERVERS: usize = 3;
+/// By default, two servers have four connections ("routes"): a pool of three, and one for the system account.
+const ROUTES_PER_SERVER: usize = 4 * (SERVERS - 1);
 /// A new cluster answers once it has elected its leaders. Until then, requests are repeated.
 const TRIES: u32 = 60;
 const TRY_LASTS: Duration = Duration::from_millis(500);
@@ -26,8 +29,10 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
+    /// Returns when all servers are connected to each other. Before that, a message from one to another can be lost.
     pub(crate) fn start(program: &Path) -> Result<Self> {
-        let mut ports = free_ports(2 * SERVERS)?;
+        let mut ports = free_ports(3 * SERVERS)?;
+        let monitoring_ports = ports.split_off(2 * SERVERS);
         let route_ports = ports.split_off(SERVERS);
         let routes: Vec<String> = route_ports.iter().map(|port| format!("nats://127.0.0.1:{port}")).collect();
         let mut cluster = Self { servers: Vec::new(), ports, directory: tempfile::tempdir()? };
@@ -36,6 +41,7 @@ impl Cluster {
             let configuration = json!({
                 "server_name": format!("s{number}"),
                 "listen": format!("127.0.0.1:{port}"),
+                "http": format!("127.0.0.1:{}", monitoring_ports[number]),
                 "jetstream": {"store_dir": store, "sync_interval": "always"},
                 "cluster": {"name": "bench", "listen": format!("127.0.0.1:{route_port}"), "routes": routes},
             });
@@ -44,13 +50,15 @@ impl Cluster {
             let server = Command::new(program).arg("-c").arg(file).stderr(File::create(cluster.log(number))?).spawn();
             cluster.servers.push(server.with_context(|| format!("start {}", program.display()))?);
         }
+        let connected = retry(|| monitoring_ports.iter().try_for_each(|port| check_routes(*port)));
+        connected.inspect_err(|_| cluster.print_diagnostics()).context("wait for the NATS servers to connect")?;
         Ok(cluster)
     }
 
     /// Creates a stream with a replica on each server, for the subject of the same name. Returns the port of its leader.
     pub(crate) fn stream(&self, name: &str) -> Result<u16> {
         let stream = json!({"name": name, "subjects": [name], "storage": "file", "num_replicas": SERVERS});
-        // While the servers still connect to each other, the answer may name no leader. Creating the stream again is harmless.
+        // Until the stream has elected a leader, the answer names none. Creating the stream again is harmless.
         retry(|| {
             let created = self.ask(&format!("STREAM.CREATE.{name}"), &stream)?;
             let leader =
@@ -94,6 +102,18 @@ impl Drop for Cluster {
             let _ = server.kill().and_then(|()| server.wait());
         }
     }
+}
+
+/// Fails unless the server with this monitoring port has all its routes.
+fn check_routes(monitoring_port: u16) -> Result<()> {
+    let mut stream = TcpStream::connect(("127.0.0.1", monitoring_port))?;
+    stream.set_read_timeout(Some(TRY_LASTS))?;
+    stream.write_all(b"GET /routez HTTP/1.0\r\n\r\n")?;
+    let response = io::read_to_string(stream)?;
+    let (_, body) = response.split_once("\r\n\r\n").context("the list of routes has no body")?;
+    let routes = &serde_json::from_str::<Value>(body)?["num_routes"];
+    ensure!(*routes == ROUTES_PER_SERVER, "a server has {routes} of {ROUTES_PER_SERVER} routes");
+    Ok(())
 }
 
 /// Repeats a request until it succeeds, at most [`TRIES`] times.

@@ -33,6 +33,9 @@ struct Arguments {
     /// Measure only this workload
     #[arg(long)]
     workload: Option<Workload>,
+    /// Give Quorla only one node, to show what its replication costs; NATS keeps three servers
+    #[arg(long)]
+    one_quorla_node: bool,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -82,8 +85,11 @@ impl Arguments {
             Workload::Submit => "submit",
             Workload::Call => "noop",
         };
-        let output = bench(&self.quorla, name, in_flight, self.seconds).output();
-        per_s(&output.with_context(|| format!("start {}", self.quorla.display()))?)
+        let mut command = bench(&self.quorla, name, in_flight, self.seconds);
+        if self.one_quorla_node {
+            command.args(["--nodes", "1"]);
+        }
+        per_s(&command.output().with_context(|| format!("start {}", self.quorla.display()))?)
     }
 
     fn nats_per_s(&self, workload: Workload, in_flight: u32) -> Result<f64> {

@@ -5,10 +5,10 @@ use std::process::{Command, Output, Stdio};
 
 use anyhow::{Context as _, Result, ensure};
 
-/// The command that measures this workload on three nodes. Its output is captured.
+/// The command that measures this workload on the default of three nodes. Its output is captured.
 pub fn bench(quorla: &Path, workload: &str, in_flight: u32, seconds: u64) -> Command {
     let mut command = Command::new(quorla);
-    command.args(["bench", workload, "--nodes", "3", "-o", "json"]);
+    command.args(["bench", workload, "-o", "json"]);
     command.args(["--in-flight", &in_flight.to_string(), "--seconds", &seconds.to_string()]);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use crate::connection::Connection;
 
 const SERVERS: usize = 3;
-/// By default, two servers have four connections ("routes"): a pool of three, and one for the system account.
+/// By default, each pair of servers has four connections ("routes"): a pool of three, and one for the system account.
 const ROUTES_PER_SERVER: usize = 4 * (SERVERS - 1);
 /// A new cluster answers once it has elected its leaders. Until then, requests are repeated.
 const TRIES: u32 = 60;

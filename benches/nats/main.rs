@@ -52,7 +52,8 @@ fn main() -> Result<()> {
     let version = Command::new(&arguments.nats).arg("--version").output();
     let version = version.with_context(|| format!("start {}", arguments.nats.display()))?;
     eprint!("{}", String::from_utf8_lossy(&version.stdout));
-    println!("| workload | in flight | Quorla/s | NATS/s | Quorla / NATS | lowest and highest round |");
+    let quorla = if arguments.one_quorla_node { "one Quorla node" } else { "Quorla" };
+    println!("| workload | in flight | {quorla}/s | NATS/s | Quorla / NATS | lowest and highest round |");
     println!("|---|---|---|---|---|---|");
     for workload in arguments.workload.as_ref().map_or(Workload::value_variants(), std::slice::from_ref) {
         for in_flight in &arguments.in_flight {

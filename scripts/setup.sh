@@ -3,9 +3,8 @@
 # all is there. Everything that is not a Debian package goes to .tools/ in this tree; the machine's own set-up is left as it is.
 # `setup.sh program` leaves out what only tests need.
 #
-# It leaves .tools/env.sh behind: the one environment in which cargo runs here. Changing CC, CXX or libclang's place
-# between two builds makes cargo compile RocksDB anew (ten minutes), so every make target sources that file, and so
-# should a shell in which cargo is called by hand.
+# It writes .tools/env.sh, which tells the targets of the Makefile where these tools are. Plain cargo needs that file only
+# if libclang had to be installed into .tools/.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tools="$PWD/.tools"
@@ -140,12 +139,9 @@ fetch_promtool() { # needs no root
 # --- the environment of every build ---------------------------------------------------------------------------------------
 
 environment() {
-    echo "# Written by scripts/setup.sh; source it in every shell that calls cargo in this tree."
-    local cache= groups="$PWD/scripts/cxx.sh "
-    has ccache && cache="ccache "
-    # Build scripts split CXX at its spaces.
-    [[ "$PWD" == *[[:space:]]* ]] && groups=
-    echo "export CC=\"${cache}gcc\" CXX=\"$groups${cache}g++\""
+    echo "# Written by scripts/setup.sh; sourced by the targets of the Makefile."
+    # For the libraries in C. Cargo does not rebuild anything when PATH changes.
+    [ -d /usr/lib/ccache ] && echo 'export PATH="/usr/lib/ccache:$PATH"'
     # A shell that has sourced env.sh already carries our own LIBCLANG_PATH; only a foreign one is left to its owner.
     if [[ "${LIBCLANG_PATH:-$tools}" == "$tools"* ]] && ! system_libclang && wheel_libclang; then
         echo "export LIBCLANG_PATH=\"$tools/libclang/clang/native\""

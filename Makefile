@@ -36,7 +36,7 @@ in_env := source .tools/env.sh;
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help setup build release package try-packages release-check profile test fmt fmt-check clippy docs deny doctest tests test-python python-types test-api surface stored sim demo bench tidy soak prove-array prove-worker prove-overload prove-renewal prove-life prove-restore prove-graph prove-failover prove-growth beside-nats compare
+.PHONY: help setup build release package try-packages release-check profile test fmt fmt-check clippy docs deny doctest tests test-python python-types test-api surface stored released sim demo bench tidy soak prove-array prove-worker prove-overload prove-renewal prove-life prove-restore prove-graph prove-failover prove-growth beside-nats compare
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  \1\t\2/p' $(MAKEFILE_LIST) | expand -t 18
@@ -113,16 +113,17 @@ python-types: build ## generates the JSON types of the Python client from the Op
 test-api: build ## the HTTP API of a cluster that is thrown away, held to its own document for API_SECONDS
 	@QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla" QUORLA_API_SECONDS=$(API_SECONDS) scripts/python.sh api
 
-surface: build ## before a release: records its public interface in tests/released/VERSION
+surface: build ## at a release: records its public interface in tests/released/VERSION
 	@QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla" scripts/python.sh surface \
-	  '$(or $(VERSION),$(error name the release: make surface VERSION=0.2.0))'
+	  '$(or $(VERSION),$(error name the release: make surface VERSION=0.3.0))'
 	@$(in_env) QUORLA_SURFACE="$$PWD/tests/released/$(VERSION)" cargo test --workspace --lib released_command_lines
 
-stored: build release ## before a release: keeps its program, and a sample of all that it stores, in tests/released/VERSION
-	@$(in_env) folder="$$PWD/tests/released/$(or $(VERSION),$(error name the release: make stored VERSION=0.2.0))"; \
-	  QUORLA_KEEP_STORED_IN="$$folder" QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))" cargo test --workspace --test all stored::one_of_everything; \
-	  rm -f tests/released/*/quorla.xz; strip -o "$$folder/quorla" $(quorla); \
-	  xz --x86 --lzma2=preset=9e,dict=64MiB,lc=4,pb=0 "$$folder/quorla"
+stored: build ## at a release: records a sample of all that it stores in tests/released/VERSION
+	@$(in_env) QUORLA_KEEP_STORED_IN="$$PWD/tests/released/$(or $(VERSION),$(error name the release: make stored VERSION=0.3.0))" \
+	  cargo test --workspace --test all stored::one_of_everything
+
+released: ## builds the newest release (or VERSION) from its commit, for the upgrade tests
+	@scripts/released.sh $(VERSION)
 
 tidy: build ## layering, sizes and banned words only
 	@$(in_env) cargo test --workspace --test all tidy::

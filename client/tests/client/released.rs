@@ -4,8 +4,8 @@
 use std::path::Path;
 
 #[allow(unused, deprecated, unused_qualifications, clippy::all, reason = "written for a release, and only compiled")]
-#[path = "../../../tests/released/2de6f7e"]
-mod of_2de6f7e {
+#[path = "../../../tests/released/0.1.0"]
+mod of_0_1_0 {
     #[path = "examples/events.rs"]
     mod events;
     #[path = "examples/follow_output.rs"]

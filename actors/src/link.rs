@@ -5,11 +5,11 @@
 
 use bytes::Bytes;
 use futures::FutureExt;
-use quorla_consensus::transport::{Duplex, FrameSink, FrameSource, TransportError};
 use quorla_ledger::{
     codec::{decode, encode},
     limits::NODE_SLOTS_MAX,
 };
+use quorla_platform::transport::{Duplex, FrameSink, FrameSource, TransportError};
 use serde::{Serialize, de::DeserializeOwned};
 use thiserror::Error;
 use tokio::sync::mpsc;

@@ -4,15 +4,11 @@
 //! which term, and whether a command was answered is all that passes.
 
 use futures::future::BoxFuture;
-use quorla_consensus::transport::{Duplex, TransportError};
 use quorla_ledger::{ids::NodeKey, ledger::Ledger, reply::Reply, units::Millis};
+use quorla_platform::transport::{Duplex, TransportError};
 use tokio::sync::watch;
 
 use crate::planning::retention::History;
-
-mod consensus;
-
-pub use consensus::{ConsensusReplica, admit_wanted, drawbacks, members_in, members_seen};
 
 /// Who leads, as this replica knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

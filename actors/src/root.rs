@@ -16,8 +16,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use quorla_consensus::transport::Duplex;
 use quorla_ledger::ids::NodeKey;
+use quorla_platform::transport::Duplex;
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, RpcReplyPort, SpawnErr, SupervisionEvent};
 use ractor_cluster::RactorMessage;
 use thiserror::Error;

@@ -6,8 +6,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use quorla_consensus::transport::Duplex;
 use quorla_ledger::{defect::Defect, ids::NodeKey, reply::Reply};
+use quorla_platform::transport::Duplex;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use ractor_cluster::RactorMessage;
 use tokio::{

@@ -8,10 +8,11 @@ use quorla_ledger::Ledger;
 use quorla_ledger::ids::NodeKey;
 use quorla_ledger::reply::Reply;
 use quorla_ledger::units::Millis;
+use quorla_platform::Clock;
+use quorla_platform::transport::{Channel, Duplex, Transport, TransportError, broken};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 
-use crate::clock::Clock;
 use crate::directory::FOUNDING_RAFT_ID;
 use crate::error::{ProposeError, StartError};
 use crate::fatal::Fatal;
@@ -31,7 +32,6 @@ use crate::settings::{Settings, Tuning};
 use crate::state_store::{KeptSnapshot, Purpose, StateStore};
 use crate::status::Status;
 use crate::storage::{self, Storage};
-use crate::transport::{Channel, Duplex, Transport, TransportError, broken};
 use crate::types::Member;
 
 mod reading;

@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use quorla_ledger::ids::{ClusterId, RaftId, StorageId};
+use quorla_platform::codec;
 use serde::{Deserialize, Serialize};
 
 use crate::error::StartError;
-use crate::{aside, codec, sealed};
+use crate::{aside, sealed};
 
 /// The format that this version writes, and the newest one that it reads. Raised with every change to what is stored, also
 /// while nothing is released: what an older build wrote is then refused by name and not misread.

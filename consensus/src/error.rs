@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use quorla_ledger::ids::ClusterId;
 use quorla_ledger::reply::{Refusal, Reply};
+use quorla_platform::transport::{Peer, TransportError};
 
 use crate::directory::Identity;
 use crate::log_store::LogDatabaseError;
 use crate::state_store::{StateError, ViewError};
-use crate::transport::{Peer, TransportError};
 
 /// Why a data directory or a group in it can't be started.
 #[derive(Debug, thiserror::Error)]

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use quorla_platform::codec;
+use quorla_platform::transport::{Duplex, FrameSink, FrameSource, TransportError, broken};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use crate::codec;
 use crate::consensus::Consensus;
 use crate::network::envelope::{self, Envelope, Kind};
 use crate::proposer::forward::{self, Answer, AnswerResult, Answers, Request, Wish};
@@ -17,7 +18,6 @@ use crate::proposer::{Item, Lane, Waiter};
 use crate::rounds::{Asked, Rounds};
 use crate::route::Route;
 use crate::standing;
-use crate::transport::{Duplex, FrameSink, FrameSource, TransportError, broken};
 
 /// Serves one stream until its peer finishes or it breaks.
 pub(crate) async fn serve(consensus: &Consensus, from: [u8; 32], duplex: Duplex) -> Result<(), TransportError> {

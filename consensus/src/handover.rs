@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
+use quorla_platform::transport::Peer;
 use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Consensus;
 use crate::error::HandOverError;
 use crate::probe::Probe;
 use crate::status::Status;
-use crate::transport::Peer;
 use crate::types::{LeaderId, LogId, Vote};
 
 /// No member has this Raft id. A vote for it elects nobody, and ranks below a vote for any member in the same term.

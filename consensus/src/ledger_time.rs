@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorla_ledger::units::Millis;
-
-use crate::clock::Clock;
+use quorla_platform::Clock;
 
 /// A clock that was not heard of for so long says nothing any more.
 const SAMPLE_AGE_MS_MAX: u64 = 60_000;

@@ -6,13 +6,10 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod aside;
-mod clock;
-pub mod codec;
 mod consensus;
 mod damage;
 pub mod directory;
 mod error;
-pub mod failpoints;
 mod fatal;
 mod files;
 mod forwarded;
@@ -37,10 +34,8 @@ mod status;
 mod storage;
 pub mod stores;
 pub mod succession;
-pub mod transport;
 mod types;
 
-pub use clock::Clock;
 pub use consensus::{Consensus, ReadLevel};
 pub use directory::{DataDirectory, FOUNDING_RAFT_ID, Identity};
 pub use error::{HandOverError, MembershipError, NotLeader, ProposeError, ReadError, StartError};
@@ -54,4 +49,3 @@ pub use settings::{Settings, Tuning};
 pub use state_store::{ContentHash, StateError, View, ViewError};
 pub use status::{MemberProgress, Role, Status};
 pub use storage::Storage;
-pub use transport::{Channel, Duplex, FrameSink, FrameSource, Peer, Transport, TransportError};

@@ -10,10 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend};
+use quorla_platform::codec;
 use rocksdb::{Direction, IteratorMode};
 use tokio::sync::oneshot;
 
-use crate::codec;
 use crate::keys::{self, GroupId, Meta};
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 

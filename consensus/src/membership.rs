@@ -11,10 +11,11 @@ use quorla_ledger::codec::encode_command;
 use quorla_ledger::command::{AdmitStorage, Command};
 use quorla_ledger::ids::{ClusterId, NodeKey, RaftId, StorageId};
 use quorla_ledger::reply::{Refusal, Reply};
+use quorla_platform::codec;
+use quorla_platform::transport::{Channel, Peer, Transport, TransportError, broken};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 
-use crate::codec;
 use crate::consensus::Consensus;
 use crate::directory::Identity;
 use crate::error::{MembershipError, ProposeError};
@@ -23,7 +24,6 @@ use crate::network::envelope::{self, Envelope, Kind};
 use crate::proposer::Lane;
 use crate::route::Route;
 use crate::status::Status;
-use crate::transport::{Channel, Peer, Transport, TransportError, broken};
 use crate::types::{Member, TypeConfig};
 
 /// A learner so close to the leader is caught up.

@@ -19,13 +19,13 @@ use openraft::raft::{
     VoteResponse,
 };
 use openraft::{OptionalSend, alias};
+use quorla_platform::codec;
+use quorla_platform::transport::{Channel, Duplex, Peer, Transport, TransportError, broken};
 
-use crate::codec;
 use crate::keys::GroupId;
 use crate::ledger_time::LedgerTime;
 use crate::state_store::KeptSnapshot;
 use crate::storage::Storage;
-use crate::transport::{Channel, Duplex, Peer, Transport, TransportError, broken};
 use crate::types::{Member, TypeConfig, Vote};
 
 mod append;

@@ -11,13 +11,14 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use quorla_ledger::ids::{NodeKey, RaftId};
+use quorla_platform::codec;
 use serde::{Deserialize, Serialize};
 
 use crate::directory::DataDirectory;
 use crate::error::StartError;
+use crate::sealed;
 use crate::state_store::StateStore;
 use crate::storage::Storage;
-use crate::{codec, sealed};
 
 const FILE: &str = "owner";
 

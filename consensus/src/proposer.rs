@@ -14,6 +14,7 @@ use openraft::errors::ClientWriteError;
 use quorla_ledger::batch::BatchBuilder;
 use quorla_ledger::limits::{BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX};
 use quorla_ledger::reply::Reply;
+use quorla_platform::transport::{Peer, TransportError, broken};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
 
@@ -24,7 +25,6 @@ use crate::network::Links;
 use crate::network::serve::Raft;
 use crate::route::{Route, Router};
 use crate::settings::Tuning;
-use crate::transport::{Peer, TransportError, broken};
 use crate::types::{Completion, LeaderId, Payload, WriteResult};
 
 mod flight;

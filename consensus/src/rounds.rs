@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use openraft::ReadPolicy;
 use openraft::raft::linearizable_read::LinearizerOption;
+use quorla_platform::transport::Peer;
 use tokio::sync::{Notify, oneshot, watch};
 
 use crate::error::NotLeader;
@@ -13,7 +14,6 @@ use crate::network::Links;
 use crate::network::serve::Raft;
 use crate::proposer::forward::ForwardLink;
 use crate::route::{Route, Router};
-use crate::transport::Peer;
 use crate::types::LeaderId;
 
 /// A round that is not answered by then has failed; the link to the leader is opened anew.

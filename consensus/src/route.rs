@@ -11,11 +11,11 @@ use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::alias::WatchReceiverOf;
+use quorla_platform::transport::Peer;
 use tokio::sync::watch;
 
 use crate::ledger_time::LedgerTime;
 use crate::network::serve::Raft;
-use crate::transport::Peer;
 use crate::types::{LeaderId, TypeConfig};
 
 type ServerMetrics = RaftServerMetrics<TypeConfig>;

@@ -9,13 +9,13 @@ use quorla_ledger::codec as ledger_codec;
 use quorla_ledger::ids::StorageId;
 use quorla_ledger::record::{StorageRecord, Stored};
 use quorla_ledger::tables;
+use quorla_platform::codec;
+use quorla_platform::transport::{Channel, FrameSink, Peer, TransportError, broken};
 
-use crate::codec;
 use crate::consensus::{Consensus, ReadLevel};
 use crate::error::ReadError;
 use crate::network::envelope::{self, Envelope, Kind};
 use crate::route::Route;
-use crate::transport::{Channel, FrameSink, Peer, TransportError, broken};
 
 /// A leader that has a majority answers within this.
 const PATIENCE: Duration = Duration::from_secs(5);

@@ -1,10 +1,10 @@
 //! What a group is doing, for readiness, metrics and people.
 
 use quorla_ledger::ids::ChainHash;
+use quorla_platform::transport::Peer;
 
 use crate::ledger_time::ClockSkew;
 use crate::state_store::ContentHash;
-use crate::transport::Peer;
 
 /// The part that this node plays.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

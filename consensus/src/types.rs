@@ -8,9 +8,8 @@ use openraft::impls::{BoxedErrorSource, InlineBatch, TokioRuntime, Vote as RaftV
 use openraft::raft::responder::Responder;
 use openraft::vote::RaftLeaderId;
 use quorla_ledger::reply::Reply;
+use quorla_platform::transport::Peer;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-
-use crate::transport::Peer;
 
 /// openraft's type configuration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]

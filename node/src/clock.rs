@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use quorla_consensus::Clock;
+use quorla_platform::Clock;
 use rustix::time::{ClockId, clock_gettime};
 
 /// The machine's clocks, read directly.

@@ -51,7 +51,7 @@ pub enum HookOutcome {
 
 #[cfg(test)]
 mod tests {
-    use quorla_consensus::codec::encode;
+    use quorla_platform::codec::encode;
 
     use super::*;
 

@@ -12,6 +12,7 @@
 //!   link       ractor_cluster over a stream: inspection between nodes
 //! backup   copies of the ledger in a directory or an object store, and a cluster out of one
 //! recovery going on from one copy of the ledger when a majority is gone for good
+//! replica  the actors' traits Replica and Group, implemented with consensus
 //! source   the ledger as this node reaches it: a replica of its own, or what members say
 //! remote   nodes that hold no ledger and only work
 //! trust    certificates renew, roots rotate, tokens let in, revoked keys stay out
@@ -50,6 +51,7 @@ pub mod output;
 pub mod peers;
 pub mod recovery;
 pub mod remote;
+pub mod replica;
 pub mod run;
 pub mod session;
 pub mod source;

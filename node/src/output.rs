@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorla_actors::output::{OutputStore, Page, Query, ReadError, Recorder, ask, serve};
-use quorla_consensus::transport::{Channel, Duplex, Peer, Transport as _};
 use quorla_ledger::ids::{Fence, JobId};
+use quorla_platform::transport::{Channel, Duplex, Peer, Transport as _};
 use thiserror::Error;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;

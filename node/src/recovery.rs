@@ -13,9 +13,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use quorla_consensus::directory::set_aside;
+use quorla_consensus::owner;
 use quorla_consensus::succession::{Asked, Remains, Successor, ask_end};
-use quorla_consensus::{Peer, owner};
 use quorla_ledger::ids::{ClusterId, NodeKey, StorageId};
+use quorla_platform::transport::Peer;
 
 pub use error::RecoveryError;
 pub use findings::{CopyFinding, End, Findings, Objection, VoterFinding, VoterState};

@@ -22,11 +22,13 @@ mod replica;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, PoisonError, RwLock};
 
-use quorla_actors::replica::{ConsensusReplica, Leader, Leadership};
-use quorla_consensus::{Consensus, GroupId, Peer, Status};
+use quorla_actors::replica::{Leader, Leadership};
+use quorla_consensus::{Consensus, GroupId, Status};
 use quorla_ledger::{Ledger, ids::NodeKey, units::Millis};
+use quorla_platform::transport::Peer;
 use tokio::sync::{SetOnce, watch};
 
+use crate::replica::ConsensusReplica;
 use crate::{clock::SystemClock, gossip::Company, source::NotConfirmed, transport::QuicTransport};
 
 use channel::Told;

@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use quorla_actors::terminal::{TerminalAnswer, TerminalQuestion, Terminals};
-use quorla_consensus::{
-    codec,
-    transport::{Channel, Duplex, Peer, Transport as _},
-};
+use quorla_platform::codec;
+use quorla_platform::transport::{Channel, Duplex, Peer, Transport as _};
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{identity::KeyId, transport::QuicTransport};

@@ -7,13 +7,12 @@ use bytes::{BufMut, Bytes, BytesMut};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use quinn::{ReadError, RecvStream, SendStream, VarInt};
+use quorla_platform::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, Transport, TransportError};
 
 use crate::endpoint::{DialError, Endpoint, PeerAddress, Traffic, code};
 use crate::frames::{FrameDecoder, FrameError, LENGTH_BYTES, StreamHeader, length_prefix};
 use crate::identity::KeyId;
 use crate::peers::PeerBook;
-
-use quorla_consensus::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, Transport, TransportError};
 
 /// Frames up to this size are copied behind their prefix; larger ones are sent without a copy.
 const COPIED_BYTES_MAX: usize = 4_096;

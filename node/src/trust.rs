@@ -33,8 +33,9 @@ mod tokens;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorla_consensus::{Peer, Status};
+use quorla_consensus::Status;
 use quorla_ledger::trust::Trust as LedgerTrust;
+use quorla_platform::transport::Peer;
 use tokio::sync::{Notify, watch};
 
 use crate::endpoint::{Endpoint, EndpointError};

@@ -9,7 +9,7 @@ const CODECS: &[&str] = &[
     "api/src/growth/check.rs",
     "api/tests/growth.rs",
     "ledger/src/codec.rs",
-    "consensus/src/codec.rs",
+    "platform/src/codec.rs",
 ];
 const CLOCKS: &[&str] = &["node/src/clock.rs", "client/src/clock.rs"];
 
@@ -27,7 +27,7 @@ pub(super) fn bincode_has_one_home(source: &Source) -> Vec<Finding> {
         return Vec::new();
     }
     let told =
-        |index| source.finding("codec", index, "bincode is called in codec.rs of api, ledger and consensus only");
+        |index| source.finding("codec", index, "bincode is called in codec.rs of api, ledger and platform only");
     source.find(&["bincode"]).into_iter().map(told).collect()
 }
 
@@ -105,7 +105,7 @@ mod tests {
         let text = "fn f() { bincode::serde::decode_from_slice(b) }";
         let found = |path| bincode_has_one_home(&Source::parse(path, text)).len();
         assert_eq!(
-            (found("consensus/src/log.rs"), found("consensus/src/codec.rs"), found("node/src/codec.rs")),
+            (found("consensus/src/log.rs"), found("platform/src/codec.rs"), found("node/src/codec.rs")),
             (1, 0, 1)
         );
     }

@@ -4,8 +4,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use quorla_consensus::transport::Duplex;
 use quorla_ledger::ids::NodeKey;
+use quorla_platform::transport::Duplex;
 use ractor::ActorRef;
 use tokio::sync::{Semaphore, mpsc};
 

@@ -6,7 +6,7 @@
 use std::{io, time::Duration};
 
 use bytes::Bytes;
-use quorla_consensus::{
+use quorla_platform::{
     codec,
     transport::{Duplex, TransportError},
 };

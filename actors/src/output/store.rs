@@ -16,8 +16,8 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use quorla_consensus::Clock;
 use quorla_ledger::ids::{Fence, JobId};
+use quorla_platform::Clock;
 use tokio::{
     sync::{Notify, Semaphore, watch},
     time::{Instant, timeout_at},

@@ -6,13 +6,13 @@ use proptest::{
     prelude::{Strategy, any, prop},
     proptest,
 };
-use quorla_consensus::{
-    Clock,
-    failpoints::{Action, arm, disarm},
-};
 use quorla_ledger::{
     ids::{Fence, JobId},
     units::Millis,
+};
+use quorla_platform::{
+    Clock,
+    failpoints::{Action, arm, disarm},
 };
 
 use super::store::UNWRITTEN_BYTES_MAX;

@@ -16,8 +16,8 @@ use std::{
     time::Duration,
 };
 
-use quorla_consensus::failpoints;
 use quorla_ledger::ids::Fence;
+use quorla_platform::failpoints;
 use tokio::sync::{oneshot, watch};
 
 use super::{

@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use quorla_consensus::{codec, transport::Duplex};
 use quorla_ledger::{
     codec::encode_command,
     command::{Command, EndAttempt},
     reply::{Refusal, Reply},
 };
+use quorla_platform::{codec, transport::Duplex};
 use ractor::ActorRef;
 use tokio::sync::{Semaphore, mpsc};
 

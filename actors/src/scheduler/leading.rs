@@ -5,7 +5,6 @@
 
 use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 
-use quorla_consensus::{failpoints, transport::Duplex};
 use quorla_ledger::{
     codec::encode_command,
     command::Command,
@@ -14,6 +13,7 @@ use quorla_ledger::{
     reply::Reply,
     units::Millis,
 };
+use quorla_platform::{failpoints, transport::Duplex};
 use ractor::{ActorProcessingErr, ActorRef};
 use tokio::{
     sync::{Semaphore, mpsc},

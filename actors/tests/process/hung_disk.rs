@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use quorla_actors::output::{Bounds, OutputStore};
 use quorla_actors::process::outcome::{Exit, ProcessOutcome};
-use quorla_consensus::Clock;
-use quorla_consensus::failpoints::{Action, arm, disarm, fired};
 use quorla_ledger::ids::{Fence, JobId};
 use quorla_ledger::units::Millis;
+use quorla_platform::{
+    Clock,
+    failpoints::{Action, arm, disarm, fired},
+};
 
 use crate::setting::{Setting, eventually, setting_with, shell, text};
 

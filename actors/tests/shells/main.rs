@@ -5,7 +5,6 @@
 
 mod leases;
 mod life;
-mod replicated;
 mod scripted;
 mod supervision;
 mod workers;

@@ -14,6 +14,7 @@ use quorla_actors::{
 use quorla_ledger::{
     ids::Fence,
     outcome::{AttemptEnd, Exit, Tails, Usage},
+    spec::{Backoff, Demand, JobSpec, Kill, Limits, Resources, RetryPolicy, Timeouts},
     units::Millis,
 };
 use tokio::sync::{oneshot, watch};
@@ -129,5 +130,43 @@ impl Killer for ScriptedKiller {
 
     fn is_alive(&self) -> bool {
         self.shared.running.lock().unwrap().contains_key(&self.fence)
+    }
+}
+
+/// A job that runs this scripted program in one slot.
+pub(crate) fn spec(program: &str) -> JobSpec {
+    JobSpec {
+        name: "job".to_owned(),
+        queue: "default".to_owned(),
+        priority: 50,
+        command: vec![program.to_owned()],
+        env: BTreeMap::new(),
+        working_directory: None,
+        stdin: b"input".to_vec(),
+        demand: Demand {
+            resources: Resources { slots: 1, ..Resources::default() },
+            constraints: Vec::new(),
+            node: None,
+        },
+        limits: Limits::default(),
+        run_as: None,
+        retry: RetryPolicy {
+            attempts_max: 1,
+            backoff: Backoff::Fixed { delay_ms: 0 },
+            jitter_percent: 0,
+            retryable_exit_codes: Vec::new(),
+        },
+        timeouts: Timeouts { attempt_ms: Some(3_600_000), ..Timeouts::default() },
+        not_before_ms: None,
+        kill: Kill { signal: 15, grace: Millis(1_000) },
+        output_tail_bytes: 8_192,
+        labels: BTreeMap::new(),
+        restart: Default::default(),
+        key: None,
+        after: Vec::new(),
+        secrets: BTreeMap::new(),
+        notify: None,
+        tty: None,
+        origin: None,
     }
 }

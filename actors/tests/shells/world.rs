@@ -1,6 +1,6 @@
 //! One ledger in memory, and nodes around it that see it through replicas of their own.
 //!
-//! The network between agents and leader is consensus' memory network; a cut node proposes nothing either.
+//! The network between agents and leader is the in-memory transport; a cut node proposes nothing either.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,10 +18,6 @@ use quorla_actors::{
     replica::{Leader, Leadership, Replica, Unanswered, View},
     root::{Actors, AgentSettings, Ground, RestartBudget, SchedulerSettings, Settings},
 };
-use quorla_consensus::{
-    Channel, Duplex, Peer, Transport, TransportError,
-    transport::memory::{MemoryNetwork, MemoryTransport},
-};
 use quorla_ledger::{
     Batch, BatchBuilder, Command, Entry, Ledger, Reply, codec,
     command::{COMMAND_VERSION, Request, Submit},
@@ -32,13 +28,17 @@ use quorla_ledger::{
     limits::FUNCTION_LABEL_PREFIX,
     memory::MemoryTables,
     record::{JobRecord, NodeRecord, Stored},
-    spec::{Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Resources, RetryPolicy, Timeouts},
+    spec::{Constraint, JobSpec, LabelRule, Resources},
     tables,
     units::{Bytes, MilliCpu, Millis},
 };
+use quorla_platform::transport::{
+    Channel, Duplex, Peer, Transport, TransportError,
+    memory::{MemoryNetwork, MemoryTransport},
+};
 use tokio::{sync::watch, task::JoinSet, time::Instant};
 
-use crate::scripted::Scripted;
+use crate::scripted::{Scripted, spec};
 
 /// What a stop may take, where nothing is to be cut off.
 pub(crate) const DRAIN: Duration = Duration::from_secs(20);
@@ -355,42 +355,5 @@ impl Group for Alone {
 
     fn change(&self, _: Change) -> BoxFuture<'_, ()> {
         std::future::ready(()).boxed()
-    }
-}
-
-pub(crate) fn spec(program: &str) -> JobSpec {
-    JobSpec {
-        name: "job".to_owned(),
-        queue: "default".to_owned(),
-        priority: 50,
-        command: vec![program.to_owned()],
-        env: BTreeMap::new(),
-        working_directory: None,
-        stdin: b"input".to_vec(),
-        demand: Demand {
-            resources: Resources { slots: 1, ..Resources::default() },
-            constraints: Vec::new(),
-            node: None,
-        },
-        limits: Limits::default(),
-        run_as: None,
-        retry: RetryPolicy {
-            attempts_max: 1,
-            backoff: Backoff::Fixed { delay_ms: 0 },
-            jitter_percent: 0,
-            retryable_exit_codes: Vec::new(),
-        },
-        timeouts: Timeouts { attempt_ms: Some(3_600_000), ..Timeouts::default() },
-        not_before_ms: None,
-        kill: Kill { signal: 15, grace: Millis(1_000) },
-        output_tail_bytes: 8_192,
-        labels: BTreeMap::new(),
-        restart: Default::default(),
-        key: None,
-        after: Vec::new(),
-        secrets: BTreeMap::new(),
-        notify: None,
-        tty: None,
-        origin: None,
     }
 }

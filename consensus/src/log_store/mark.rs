@@ -11,12 +11,12 @@ use std::io::{self, Read as _};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
+use quorla_platform::{codec, failpoints};
 use serde::{Deserialize, Serialize};
 
-use crate::failpoints;
+use crate::keys::GroupId;
 use crate::sealed;
 use crate::types::{LogId, Vote};
-use crate::{codec, keys::GroupId};
 
 const SLOTS: [&str; 2] = ["mark.0", "mark.1"];
 

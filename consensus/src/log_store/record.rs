@@ -7,8 +7,8 @@
 
 use bytes::{Buf, Bytes};
 use openraft::EntryPayload;
+use quorla_platform::codec::{self, CodecError};
 
-use crate::codec::{self, CodecError};
 use crate::types::{Entry, LeaderId, LogId, Membership, Payload};
 
 const VERSION: u8 = 1;

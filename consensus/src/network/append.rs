@@ -9,14 +9,14 @@ use std::time::Duration;
 use bytes::{Buf, Bytes};
 use futures::{Stream, StreamExt};
 use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, StreamAppendResult};
+use quorla_platform::codec::{self, CodecError};
+use quorla_platform::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, TransportError, broken};
 use tokio::time::{Instant, timeout_at};
 
 use super::envelope::Kind;
 use super::pace::{Follower, Pace};
 use super::{AppendStream, Links, RpcError, codec_error, network_error};
-use crate::codec::{self, CodecError};
 use crate::log_store::{decode_record, encode_record};
-use crate::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, TransportError, broken};
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
 const ENTRY_HEAD_BYTES: usize = 12;

@@ -4,9 +4,9 @@
 //! messages, and of those for which openraft's types are sent.
 
 use openraft::raft::{AppendError, AppendResult, VoteRequest};
+use quorla_platform::transport::{TransportError, broken};
 use serde::{Deserialize, Serialize};
 
-use crate::transport::{TransportError, broken};
 use crate::types::{LogId, TypeConfig, Vote};
 
 /// A request for a vote or a pre-vote.
@@ -74,8 +74,9 @@ mod tests {
     };
     use serde::de::DeserializeOwned;
 
+    use quorla_platform::codec;
+
     use super::*;
-    use crate::codec;
     use crate::types::LeaderId;
 
     const VOTE: Vote = Vote { leader_id: LeaderId { term: 5, node_id: 6 }, committed: false };

@@ -9,14 +9,14 @@ use futures::StreamExt;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::{AppendEntriesRequest, AppendError, StreamAppendError, VoteRequest};
 use openraft::storage::Snapshot;
+use quorla_platform::codec;
+use quorla_platform::transport::{Duplex, FrameSink, FrameSource, TransportError, broken};
 
 use super::envelope::{self, Envelope, Kind};
 use super::messages::{HeartbeatAnswer, VoteQuestion};
 use super::snapshot::{self, Answer, Head, Pieces};
 use super::{Links, append};
-use crate::codec;
 use crate::state_store::{KeptSnapshot, StateStore};
-use crate::transport::{Duplex, FrameSink, FrameSource, TransportError, broken};
 use crate::types::TypeConfig;
 
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateStore>;

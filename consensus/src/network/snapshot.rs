@@ -11,14 +11,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::raft::SnapshotResponse;
+use quorla_platform::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, TransportError, broken};
+use quorla_platform::{codec, failpoints};
 use serde::{Deserialize, Serialize};
 
 use super::Links;
 use super::envelope::Kind;
-use crate::codec;
-use crate::failpoints;
 use crate::state_store::{FileEntry, KeptSnapshot, Manifest, Shared, StateError};
-use crate::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, TransportError, broken};
 use crate::types::{TypeConfig, Vote};
 
 const CHUNK_BYTES: u64 = 512 << 10;

@@ -3,6 +3,7 @@
 use futures::{poll, stream};
 use openraft::EntryPayload;
 use openraft::raft::StreamAppendResult;
+use quorla_platform::transport::memory::{Incoming, MemoryNetwork};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::Instant;
 
@@ -10,7 +11,6 @@ use super::pace::Follower;
 use super::pace::tests::{extend_pause, is_marked_spare, make_spare};
 use super::*;
 use crate::ledger_time::tests::Script;
-use crate::transport::memory::{Incoming, MemoryNetwork};
 use crate::types::{Entry, LeaderId, LogId};
 
 const LEADER: u64 = 1;

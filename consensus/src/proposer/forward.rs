@@ -9,17 +9,17 @@ use std::time::Duration;
 use bytes::{Buf, Bytes};
 use quorla_ledger::limits::{BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX};
 use quorla_ledger::reply::{Refusal, Reply};
+use quorla_platform::codec;
+use quorla_platform::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, TransportError, broken};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::{Item, Lane};
-use crate::codec;
 use crate::error::ProposeError;
 use crate::network::Links;
 use crate::network::envelope::Kind;
-use crate::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, TransportError, broken};
 use crate::types::LeaderId;
 
 /// What became of an entry.

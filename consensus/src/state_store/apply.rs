@@ -12,13 +12,12 @@ use openraft::storage::ApplyResponder;
 use quorla_ledger::batch::{Batch, BatchError};
 use quorla_ledger::ledger::Divergence;
 use quorla_ledger::{Applied as LedgerApplied, Changes, Entry as LedgerEntry};
+use quorla_platform::{codec, failpoints};
 use tokio::time::Instant;
 
 use super::database::Applied;
 use super::stored::StoredRecords;
 use super::{Hot, Shared};
-use crate::codec;
-use crate::failpoints;
 use crate::fatal::Fatal;
 use crate::metrics;
 use crate::types::{Entry, Payload, Replies, StoredMembership, TypeConfig};

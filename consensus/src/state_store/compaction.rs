@@ -67,8 +67,9 @@ mod tests {
     use quorla_ledger::Changes;
     use rocksdb::WaitForCompactOptions;
 
+    use quorla_platform::codec;
+
     use super::*;
-    use crate::codec;
     use crate::keys::GroupId;
     use crate::state_store::database::tests::open_in;
     use crate::state_store::database::{Applied, StateDb};

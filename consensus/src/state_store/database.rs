@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use quorla_ledger::{Change, Changes};
+use quorla_platform::codec;
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, SnapshotWithThreadMode, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize};
 
 use super::deletions::{RANGES_PER_FLUSH, delete_ranges, skip_unstored_jobs};
 use super::first_keys::FirstKeys;
 use super::{StateError, StateOptions, compaction};
-use crate::codec;
 use crate::fatal::{Fatal, FatalSignal};
 use crate::keys::{self, GroupId};
 use crate::log_store::quiet_options;

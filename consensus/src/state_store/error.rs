@@ -3,7 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::codec::CodecError;
+use quorla_platform::codec::CodecError;
+
 use crate::damage::is_damage;
 
 /// Why the state can't be opened, snapshotted or installed.

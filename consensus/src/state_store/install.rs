@@ -7,13 +7,13 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use quorla_platform::failpoints;
 use tokio::time::Instant;
 
 use super::database::{self, CurrentState};
 use super::rebuild::rebuild;
 use super::shelf::{remove, sync_files};
 use super::{KeptSnapshot, Manifest, Shared, StateError};
-use crate::failpoints;
 use crate::metrics;
 use crate::types::SnapshotMeta;
 

@@ -4,13 +4,14 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
 
+use quorla_platform::codec;
 use rocksdb::{DB, Options};
 use serde::{Deserialize, Serialize};
 
 use super::{ContentHash, StateError, checksums, content_hash, database};
 use crate::keys::GroupId;
+use crate::sealed;
 use crate::types::SnapshotMeta;
-use crate::{codec, sealed};
 
 /// The manifest's own name inside a snapshot.
 pub(crate) const FILE_NAME: &str = "QUORLA_MANIFEST";

@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use quorla_platform::failpoints;
 use rocksdb::checkpoint::Checkpoint;
 
 use super::{Manifest, StateDb, StateError, compaction};
-use crate::failpoints;
 use crate::keys::GroupId;
 use crate::sealed;
 use crate::types::{LogId, SnapshotMeta};

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use openraft::raft::{VoteRequest, VoteResponse};
+use quorla_platform::codec;
+use quorla_platform::transport::{Channel, Peer, Transport, TransportError, broken};
 
 use super::GROUP;
-use crate::codec;
 use crate::network::envelope::{self, Envelope, Kind};
 use crate::network::messages::VoteQuestion;
-use crate::transport::{Channel, Peer, Transport, TransportError, broken};
 use crate::types::{TypeConfig, Vote};
 
 /// A member that works answers at once.

@@ -10,6 +10,7 @@ use quorla_ledger::batch::Batch;
 use quorla_ledger::defect::Defect;
 use quorla_ledger::ids::{ClusterId, NodeKey};
 use quorla_ledger::units::Millis;
+use quorla_platform::transport::Peer;
 
 use super::{GROUP, Inheritance, Successor};
 use crate::directory::{DataDirectory, FOUNDING_RAFT_ID, Identity};
@@ -18,7 +19,6 @@ use crate::log_store::LogStore;
 use crate::owner::{self, Owner};
 use crate::state_store::{Purpose, StateStore};
 use crate::storage::{self, Storage};
-use crate::transport::Peer;
 use crate::types::{Entry, Membership};
 
 /// Bytes of log in memory at once.

@@ -6,14 +6,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use quorla_consensus::transport::memory::MemoryNetwork;
 use quorla_consensus::{
-    Clock, Consensus, DataDirectory, FOUNDING_RAFT_ID, Former, GroupId, Identity, Lane, Peer, ProposeError, Settings,
-    StartError, Storage, Tuning, request_admission,
+    Consensus, DataDirectory, FOUNDING_RAFT_ID, Former, GroupId, Identity, Lane, ProposeError, Settings, StartError,
+    Storage, Tuning, request_admission,
 };
 use quorla_ledger::defect::Defect;
 use quorla_ledger::ids::StorageId;
 use quorla_ledger::reply::Reply;
+use quorla_platform::Clock;
+use quorla_platform::transport::{Peer, memory::MemoryNetwork};
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 

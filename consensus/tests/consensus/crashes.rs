@@ -7,9 +7,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorla_consensus::transport::memory::MemoryNetwork;
 use quorla_consensus::{DataDirectory, FOUNDING_RAFT_ID, Identity, Lane, StartError, Storage, Tuning};
 use quorla_ledger::ids::StorageId;
+use quorla_platform::transport::memory::MemoryNetwork;
 
 use crate::cluster::{Node, fast, key};
 use crate::commands;
@@ -196,7 +196,7 @@ fn every_failpoint_stands_in_the_source() {
     let mut text = String::new();
     sources(&here.join("src"), &mut text);
     sources(&here.join("../actors/src"), &mut text);
-    for point in quorla_consensus::failpoints::POINTS {
+    for point in quorla_platform::failpoints::POINTS {
         assert!(text.contains(&format!("\"{point}\"")), "{point} fails nothing");
     }
 }

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use quorla_consensus::failpoints::{self, Action};
 use quorla_consensus::{HandOverError, Lane, ProposeError, ReadError, ReadLevel, Tuning};
 use quorla_ledger::reply::Reply;
+use quorla_platform::failpoints::{self, Action};
 
 use crate::cluster::{Cluster, Node, PATIENCE, fast, key};
 use crate::commands;
@@ -343,7 +343,7 @@ async fn a_follower_catches_up_over_entries_larger_than_a_vote_frame() {
     let behind = (leader + 1) % 3;
     cluster.assert_agreement().await;
     cluster.stop(behind).await;
-    let bytes = quorla_consensus::Channel::VOTE.frame_bytes_max() + 1;
+    let bytes = quorla_platform::transport::Channel::VOTE.frame_bytes_max() + 1;
     cluster.node(leader).consensus.propose(Lane::Client, commands::noise(bytes)).await.unwrap();
     cluster.restart(behind).await;
     cluster.assert_agreement().await;

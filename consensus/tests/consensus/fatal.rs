@@ -1,10 +1,10 @@
 //! What ends a node is said with its reason, and nothing is acknowledged from then on (R8, R14, R22).
 
-use quorla_consensus::failpoints::{self, Action};
 use quorla_consensus::{Fatal, Lane, Tuning};
 use quorla_ledger::codec::encode_command;
 use quorla_ledger::command::{COMMAND_VERSION, Command};
 use quorla_ledger::ids::ChainHash;
+use quorla_platform::failpoints::{self, Action};
 
 use crate::cluster::{Cluster, Node, PATIENCE, fast, key};
 use crate::commands;

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use quorla_consensus::transport::memory::MemoryNetwork;
-use quorla_consensus::{Clock, Consensus, DataDirectory, FOUNDING_RAFT_ID, GroupId, Identity, Lane, Settings, Storage};
+use quorla_consensus::{Consensus, DataDirectory, FOUNDING_RAFT_ID, GroupId, Identity, Lane, Settings, Storage};
 use quorla_ledger::defect::Defect;
 use quorla_ledger::ids::StorageId;
+use quorla_platform::Clock;
+use quorla_platform::transport::memory::MemoryNetwork;
 
 use crate::cluster::{TestClock, fast};
 use crate::commands;

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use quorla_consensus::transport::memory::MemoryNetwork;
 use quorla_consensus::{Consensus, DataDirectory, Fatal, Settings, StartError, Storage};
 use quorla_ledger::defect::Defect;
+use quorla_platform::transport::memory::MemoryNetwork;
 
 use crate::cluster::{Cluster, PATIENCE, TestClock, fast, key, open};
 use crate::commands;

@@ -19,4 +19,3 @@ mod snapshots;
 mod storage_suite;
 mod succession;
 mod time;
-mod transport_suite;

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use quorla_consensus::transport::memory::MemoryTransport;
-use quorla_consensus::{
-    Channel, Fatal, Former, MembershipError, Peer, StartError, Status, Transport, Tuning, request_admission,
-};
+use quorla_consensus::{Fatal, Former, MembershipError, StartError, Status, Tuning, request_admission};
+use quorla_platform::transport::{Channel, Peer, Transport, memory::MemoryTransport};
 
 use crate::cluster::{Cluster, Node, PATIENCE, fast, key, open};
 use crate::commands;
@@ -290,7 +288,7 @@ fn vote_frame(from: u64, to: u64, term: u64) -> bytes::Bytes {
         frame.extend_from_slice(&number.to_le_bytes());
     }
     let (vote, last_log_id, leadership_transfer) = (((term, from), false), None::<((u64, u64), u64)>, false);
-    frame.extend(quorla_consensus::codec::encode(&(vote, last_log_id, leadership_transfer)).unwrap());
+    frame.extend(quorla_platform::codec::encode(&(vote, last_log_id, leadership_transfer)).unwrap());
     frame.into()
 }
 

@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use quorla_consensus::transport::memory::MemoryNetwork;
-use quorla_consensus::{
-    Channel, Clock, Consensus, DataDirectory, FOUNDING_RAFT_ID, GroupId, Identity, Peer, Settings, Storage, Transport,
-};
+use quorla_consensus::{Consensus, DataDirectory, FOUNDING_RAFT_ID, GroupId, Identity, Settings, Storage};
 use quorla_ledger::defect::Defect;
 use quorla_ledger::ids::{NodeKey, StorageId};
+use quorla_platform::Clock;
+use quorla_platform::transport::{Channel, Peer, Transport, memory::MemoryNetwork};
 
 use crate::cluster::{TestClock, fast};
 use crate::commands;

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use quorla_consensus::failpoints::{self, Action};
 use quorla_consensus::{ReadLevel, Tuning};
 use quorla_ledger::Ledger;
 use quorla_ledger::defect::Defect;
+use quorla_platform::failpoints::{self, Action};
 
 use crate::cluster::{Cluster, Node, PATIENCE, fast};
 use crate::commands;

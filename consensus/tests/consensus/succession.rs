@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use quorla_consensus::succession::{Asked, Remains, Successor, ask_end};
-use quorla_consensus::{Fatal, Identity, Peer, StartError};
+use quorla_consensus::{Fatal, Identity, StartError};
 use quorla_ledger::ids::{NodeKey, StorageId};
 use quorla_ledger::reply::Reply;
+use quorla_platform::transport::Peer;
 
 use crate::cluster::{Cluster, Node, PATIENCE, fast, key, open};
 use crate::commands;

@@ -11,8 +11,9 @@ use quorla_client::{
     PROTOCOL_VERSION_MIN, ReadLevel, Reply, Welcome,
     limits::{ADDRESSES_TOLD_MAX, WAIT_MS_MAX},
 };
-use quorla_consensus::{Peer, Status};
+use quorla_consensus::Status;
 use quorla_ledger::{Command, reply};
+use quorla_platform::transport::Peer;
 use tokio::time::{Instant, timeout_at};
 
 use crate::{

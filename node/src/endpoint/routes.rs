@@ -8,11 +8,11 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use quorla_platform::transport::{Channel, Duplex};
 use tokio::sync::mpsc;
 
 use super::{ClientConnection, ClientPeer, Entrant, Refusal};
 use crate::identity::PeerCertificate;
-use quorla_consensus::transport::{Channel, Duplex};
 
 /// Channel of ractor_cluster's stream; beyond the channels of consensus and actors.
 pub const LINK_CHANNEL: u8 = 32;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
+use quorla_platform::transport::Channel;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::routes::{GOSSIP_CHANNEL, GossipMessage, NodeStream, RawStream, Routes};
@@ -15,7 +16,6 @@ use super::{Shared, code};
 use crate::frames::{FrameError, StreamHeader};
 use crate::identity::PeerCertificate;
 use crate::transport::duplex;
-use quorla_consensus::transport::Channel;
 
 /// How long a peer may take to send the header of a stream it opened.
 const HEADER_MAX: Duration = Duration::from_secs(10);

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use quorla_actors::replica::drawbacks;
 use quorla_consensus::{Consensus, HandOverError};
 use quorla_ledger::{disk::DiskLevel, ids::NodeKey};
+
+use crate::replica::drawbacks;
 
 /// Between two looks: by then a follower that was behind may be no more.
 const PAUSE: Duration = Duration::from_secs(1);

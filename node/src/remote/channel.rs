@@ -8,14 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorla_consensus::codec::{CodecError, decode, encode};
-use quorla_consensus::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, Transport as _, TransportError};
 use quorla_consensus::{Consensus, Lane, ProposeError, ReadLevel};
 use quorla_ledger::codec::{Decoded, decode_command};
 use quorla_ledger::extract::{Extract, OwnNode};
 use quorla_ledger::ids::{NodeId, NodeKey};
 use quorla_ledger::trust::Trust;
 use quorla_ledger::{Command, Reply};
+use quorla_platform::codec::{CodecError, decode, encode};
+use quorla_platform::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, Transport as _, TransportError};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::watch;

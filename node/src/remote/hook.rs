@@ -6,7 +6,7 @@ use std::time::Duration;
 use quinn::{RecvStream, SendStream};
 use quorla_client::ErrorBody;
 use quorla_client::limits::STDIN_BYTES_MAX;
-use quorla_consensus::codec::{decode, encode};
+use quorla_platform::codec::{decode, encode};
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 

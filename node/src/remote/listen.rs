@@ -3,8 +3,9 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use quorla_consensus::codec::decode;
-use quorla_consensus::{Peer, Status};
+use quorla_consensus::Status;
+use quorla_platform::codec::decode;
+use quorla_platform::transport::Peer;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::RemoteLedger;

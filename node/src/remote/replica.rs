@@ -4,16 +4,17 @@
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use quorla_actors::membership::{Change, Group, Members};
-use quorla_actors::replica::{ConsensusReplica, Leadership, Replica, Unanswered, View};
-use quorla_consensus::transport::{Channel, Duplex, Transport as _, TransportError};
+use quorla_actors::replica::{Leadership, Replica, Unanswered, View};
 use quorla_ledger::ids::NodeKey;
 use quorla_ledger::units::Millis;
 use quorla_ledger::{Ledger, Reply};
+use quorla_platform::transport::{Channel, Duplex, Transport as _, TransportError};
 use tokio::sync::watch;
 
 use super::RemoteLedger;
 use super::channel::{Answer, Question};
 use crate::clock::SystemClock;
+use crate::replica::ConsensusReplica;
 
 impl RemoteLedger {
     fn replica(&self) -> Option<&ConsensusReplica> {

@@ -3,8 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use quorla_actors::root::Door;
-use quorla_consensus::{Channel, Consensus, Fatal, ReadLevel, Storage};
+use quorla_consensus::{Consensus, Fatal, ReadLevel, Storage};
 use quorla_ledger::{Ledger, ids};
+use quorla_platform::transport::Channel;
 use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 

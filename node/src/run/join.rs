@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use quorla_consensus::{Admission, MembershipError, Peer, request_admission};
+use quorla_consensus::{Admission, MembershipError, request_admission};
 use quorla_ledger::ids::StorageId;
+use quorla_platform::transport::Peer;
 use tokio::time::timeout;
 
 use super::{GROUP, network::Network, standing::REMOVED};

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use quorla_actors::{
-    membership::Group,
-    replica::{ConsensusReplica, Replica, admit_wanted},
-};
-use quorla_consensus::{Admission, Channel, Consensus, DataDirectory, FOUNDING_RAFT_ID, Owner, Storage};
+use quorla_actors::{membership::Group, replica::Replica};
+use quorla_consensus::{Admission, Consensus, DataDirectory, FOUNDING_RAFT_ID, Owner, Storage};
 use quorla_ledger::ids::{self, StorageId};
+use quorla_platform::transport::Channel;
 
 use super::{GROUP, Listening, NodeError, StartOptions, blocking, cluster_of, join, open, open::Found, parts};
+use crate::replica::{ConsensusReplica, admit_wanted};
 use crate::{
     answer::{self, About},
     clock::SystemClock,

@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use quorla_consensus::{Consensus, Peer, ReadLevel};
+use quorla_consensus::{Consensus, ReadLevel};
+use quorla_platform::transport::Peer;
 use tokio::sync::watch;
 
 use super::{base::Base, join};

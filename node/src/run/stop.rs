@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use quorla_actors::replica::drawbacks;
 use quorla_consensus::{Consensus, HandOverError};
 
 use super::Node;
+use crate::replica::drawbacks;
 
 /// Whether others stay when a node stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,9 +7,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorla_consensus::codec::{decode, encode};
-use quorla_consensus::transport::{Channel, Duplex, Peer, Transport as _};
 use quorla_ledger::ids::{NodeKey, RootId};
+use quorla_platform::codec::{decode, encode};
+use quorla_platform::transport::{Channel, Duplex, Peer, Transport as _};
 use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 
@@ -227,7 +227,7 @@ impl Answer {
 
 #[cfg(test)]
 mod tests {
-    use quorla_consensus::codec::encode;
+    use quorla_platform::codec::encode;
     use rustls::pki_types::CertificateDer;
     use rustls::pki_types::pem::PemObject;
 

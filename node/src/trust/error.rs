@@ -1,7 +1,7 @@
 //! Why there is no certificate, or no step of a rotation.
 
-use quorla_consensus::TransportError;
-use quorla_consensus::codec::CodecError;
+use quorla_platform::codec::CodecError;
+use quorla_platform::transport::TransportError;
 use thiserror::Error;
 
 use crate::identity::IdentityError;

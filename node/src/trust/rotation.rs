@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _};
-use quorla_consensus::{Consensus, Lane, Peer};
+use quorla_consensus::{Consensus, Lane};
 use quorla_ledger::Command;
 use quorla_ledger::codec::encode_command;
 use quorla_ledger::ids::RootId;
 use quorla_ledger::trust::{RootState, Trust as LedgerTrust};
 use quorla_ledger::units::Millis;
+use quorla_platform::transport::Peer;
 
 use super::channel::Shown;
 use super::{Trust, TrustError, votes};

@@ -11,13 +11,14 @@ use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use quorla_actors::kind::process::{NoSecrets, Secrets};
 use quorla_client::SecretValue;
-use quorla_consensus::{Consensus, Lane, Peer, ReadLevel};
+use quorla_consensus::{Consensus, Lane, ReadLevel};
 use quorla_ledger::codec::encode_command;
 use quorla_ledger::ids::{Fence, JobId, RootId};
 use quorla_ledger::secret::{Sealed, SecretCommand};
 use quorla_ledger::step::Requester;
 use quorla_ledger::trust::NewRoot;
 use quorla_ledger::{Command, Reply};
+use quorla_platform::transport::Peer;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 

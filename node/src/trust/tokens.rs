@@ -157,11 +157,11 @@ pub(crate) fn holder(token: Token, secret: Secret) -> ClientPeer {
 
 #[cfg(test)]
 mod tests {
-    use quorla_consensus::codec::decode;
     use quorla_ledger::Command;
     use quorla_ledger::command::CreateToken;
     use quorla_ledger::ids::RootId;
     use quorla_ledger::trust::NewRoot;
+    use quorla_platform::codec::decode;
 
     use super::super::rotation::tests::ledger_of;
     use super::*;

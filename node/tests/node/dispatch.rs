@@ -10,7 +10,6 @@ use quorla_actors::kind::{Attempt, Kind};
 use quorla_actors::membership::MembershipSettings;
 use quorla_actors::messages::Start;
 use quorla_actors::output::{BEHIND_MAX, Bounds, OutputStore};
-use quorla_actors::replica::ConsensusReplica;
 use quorla_actors::root::{Actors, AgentSettings, Ground, RestartBudget, SchedulerSettings, Settings};
 use quorla_actors::terminal::Terminals;
 use quorla_client::limits::PRINTED_BYTES_MAX;
@@ -20,7 +19,6 @@ use quorla_client::{
     OutputPlace, OutputStream, Progress, ReadLevel, Reply, ReportOutput, ReportWork, Request, RequestId, Submit,
     TakeWork, Wait, WorkOrder,
 };
-use quorla_consensus::transport::memory::MemoryNetwork;
 use quorla_consensus::{Consensus, Lane};
 use quorla_ledger::codec::encode_command;
 use quorla_ledger::command::{COMMAND_VERSION, Command};
@@ -40,10 +38,12 @@ use quorla_node::identity::{CERTIFICATE_LIFE, KeyId};
 use quorla_node::link::{ClusterLink, Inspection};
 use quorla_node::output::Output;
 use quorla_node::peers::PeerBook;
+use quorla_node::replica::ConsensusReplica;
 use quorla_node::source::Source;
 use quorla_node::terminal::AllTerminals;
 use quorla_node::transport::QuicTransport;
 use quorla_node::trust::{Trust, TrustParts};
+use quorla_platform::transport::memory::MemoryNetwork;
 use tokio::sync::watch;
 
 use crate::past::founded;

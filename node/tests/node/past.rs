@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use quorla_consensus::transport::memory::MemoryNetwork;
 use quorla_consensus::{Consensus, DataDirectory, FOUNDING_RAFT_ID, GroupId, Identity, Settings, Storage, Tuning};
 use quorla_ledger::codec::encode_command;
 use quorla_ledger::command::{Command, FoundCluster};
@@ -16,6 +15,7 @@ use quorla_node::peers::PeerBook;
 use quorla_node::source::Source;
 use quorla_node::transport::QuicTransport;
 use quorla_node::trust::{Trust, TrustParts};
+use quorla_platform::transport::memory::MemoryNetwork;
 
 use crate::rig::{Rig, endpoint, job_tokens, soon};
 use crate::trust::{certified, trusting};

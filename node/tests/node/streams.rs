@@ -5,11 +5,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use quorla_consensus::transport::suite::{self, Subject};
-use quorla_consensus::transport::{Channel, Duplex, Peer, Transport, TransportError};
 use quorla_node::endpoint::{Endpoint, NodeStream, Traffic};
 use quorla_node::peers::PeerBook;
 use quorla_node::transport::QuicTransport;
+use quorla_platform::transport::{
+    Channel, Duplex, Peer, Transport, TransportError,
+    suite::{self, Subject},
+};
 use tokio::sync::{Mutex, mpsc};
 
 use crate::rig::{Rig, address, address_of_this_process, endpoint, endpoint_once_free, soon};

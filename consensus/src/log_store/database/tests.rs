@@ -35,7 +35,7 @@ fn loss_after_zeroing(purged: Option<u64>, block_index: usize) -> String {
     (first..first + 96).for_each(|index| rocks.put(keys::entry(GROUP, index), [1; 986]).unwrap());
     if let Some(index) = purged {
         let purged = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index };
-        rocks.put(keys::meta(GROUP, Meta::Purged), crate::codec::encode(&purged).unwrap()).unwrap();
+        rocks.put(keys::meta(GROUP, Meta::Purged), quorla_platform::codec::encode(&purged).unwrap()).unwrap();
     }
     let wal = newest_wal(rocks.path()).unwrap();
     drop(rocks);

@@ -6,12 +6,11 @@ use std::path::Path;
 
 use openraft::entry::RaftEntry;
 use openraft::storage::IOFlushed;
+use quorla_platform::{codec, failpoints};
 use rocksdb::{DB, WriteBatch, WriteOptions};
 use tokio::time::Instant;
 
 use super::{Done, Job};
-use crate::codec;
-use crate::failpoints;
 use crate::keys::{self, GroupId, Meta};
 use crate::log_store::encode_record;
 use crate::metrics;

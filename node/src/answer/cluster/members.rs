@@ -3,20 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use quorla_actors::{
-    membership::Members,
-    replica::{drawbacks, members_in, members_seen},
-};
+use quorla_actors::membership::Members;
 use quorla_client::{
     ErrorBody, ErrorCode, MemberRole, MemberView, MemberWish, MembersView, ReadLevel, Reply, SetVoters,
 };
-use quorla_consensus::{HandOverError, MemberProgress, Peer, Status};
+use quorla_consensus::{HandOverError, MemberProgress, Status};
 use quorla_ledger::{
     Command, Ledger, command,
     ids::{NodeKey, Principal, RaftId},
     reply,
 };
+use quorla_platform::transport::Peer;
 
+use crate::replica::{drawbacks, members_in, members_seen};
 use crate::{
     answer::{Dispatch, NO_LEADER, NO_LEADER_HINT, refuse},
     clock::SystemClock,

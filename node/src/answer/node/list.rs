@@ -1,8 +1,9 @@
 //! All nodes: what the ledger, gossip and the nodes themselves say of each.
 
 use quorla_client::{ErrorBody, NodeDisk, NodeRole, NodeState, NodeView, ReadLevel, Reply};
-use quorla_consensus::{MemberProgress, Peer, Role, Status};
+use quorla_consensus::{MemberProgress, Role, Status};
 use quorla_ledger::{disk::DiskLevel, record::NodeRecord};
+use quorla_platform::transport::Peer;
 
 use crate::{
     answer::{

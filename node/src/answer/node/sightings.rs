@@ -87,7 +87,7 @@ impl Sightings {
 mod tests {
     use std::sync::Arc;
 
-    use quorla_consensus::Peer;
+    use quorla_platform::transport::Peer;
 
     use super::{Duration, Instant, KeyId, Members, Sightings, Status};
     use crate::gossip::Member;

@@ -1,4 +1,4 @@
-//! The only place of this crate that calls bincode: openraft's types, our own records and peer messages.
+//! The bincode encoding of messages between nodes, and of the records that consensus stores, including openraft's types.
 //!
 //! It knows no message. What messages have gained since the first release is in the table of growth.
 

@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 pub mod memory;
 pub mod suite;
+#[cfg(test)]
+mod tests;
 
 /// Whom to talk to. The key decides, the address is a hint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +25,7 @@ pub struct Peer {
     pub address: String,
 }
 
-/// The purpose of a stream. 0 to 15 belong to this crate, 16 to 31 to the actors.
+/// The purpose of a stream. 0 to 15 belong to consensus, 16 to 31 to the actors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Channel(u8);
 
@@ -59,7 +61,7 @@ impl Channel {
         self.0
     }
 
-    /// Whether this crate answers it.
+    /// Whether consensus answers it.
     pub fn is_consensus(self) -> bool {
         self.0 < 16
     }
@@ -116,8 +118,8 @@ pub enum TransportError {
     },
 }
 
-/// A stream that is of no more use, for whatever reason.
-pub(crate) fn broken(reason: impl fmt::Display) -> TransportError {
+/// The error for a stream that can no longer be used.
+pub fn broken(reason: impl fmt::Display) -> TransportError {
     TransportError::Broken { reason: reason.to_string() }
 }
 

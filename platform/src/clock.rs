@@ -1,4 +1,4 @@
-//! The clocks as this crate sees them: passed in, never read here.
+//! The clocks as a trait: consensus and the actors never read the system's clocks themselves.
 
 /// Where time comes from; the node implements it, tests script it.
 pub trait Clock: Send + Sync + 'static {

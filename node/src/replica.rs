@@ -1,4 +1,4 @@
-//! The replica and its group over the consensus handle: translation, and the moment from which a leader leads.
+//! Implements the actors' [`Replica`] and [`Group`] with the consensus handle.
 //!
 //! A leader leads for the actors once a linearizable read of its own term was answered here: then its first entry is
 //! applied in this process, and everything before it (R16).
@@ -10,26 +10,24 @@ use std::{
 };
 
 use futures::{FutureExt, future::BoxFuture};
-use quorla_consensus::{
-    Channel, Clock, Consensus, Duplex, Former, Lane, MemberProgress, Peer, ProposeError, ReadLevel, Status, Transport,
-    TransportError, View,
+use quorla_actors::{
+    membership::{Change, Drawbacks, Group, Members, wants_storage},
+    planning::retention::{History, Visit},
+    replica::{Leader, Leadership, Replica, Unanswered, View},
 };
+use quorla_consensus::{Consensus, Former, Lane, MemberProgress, ProposeError, ReadLevel, Status};
 use quorla_ledger::{
     codec::encode_command,
     command::Command,
     ids::{NodeKey, RaftId},
-    ledger::Ledger,
+    ledger::{Ledger, Records},
     reply::Reply,
     tables::Table,
     units::Millis,
 };
+use quorla_platform::Clock;
+use quorla_platform::transport::{Channel, Duplex, Peer, Transport, TransportError};
 use tokio::{sync::watch, task::JoinSet};
-
-use super::{Leader, Leadership, Replica, Unanswered};
-use crate::{
-    membership::{Change, Drawbacks, Group, Members, wants_storage},
-    planning::retention::{History, Visit},
-};
 
 /// Pause before a new leader repeats its first read, if that got no answer.
 const LEADS_AGAIN: Duration = Duration::from_millis(250);
@@ -71,11 +69,11 @@ impl Replica for ConsensusReplica {
         self.consensus.inspect(look);
     }
 
-    fn view(&self, at_least: u64) -> BoxFuture<'_, Option<super::View>> {
+    fn view(&self, at_least: u64) -> BoxFuture<'_, Option<View>> {
         async move {
             let view = self.consensus.read(ReadLevel::AtLeast(at_least)).await;
             let view = view.inspect_err(|error| tracing::debug!(%error, "read the records behind the ledger"));
-            view.ok().map(|view| Box::new(view) as super::View)
+            view.ok().map(|view| Box::new(StoredHistory(view)) as View)
         }
         .boxed()
     }
@@ -166,10 +164,19 @@ fn with_nodes(mut members: Members, ledger: &Ledger) -> Members {
     members
 }
 
-impl History for View {
+/// The stored records of consensus, as the actors read them.
+struct StoredHistory(quorla_consensus::View);
+
+impl Records for StoredHistory {
+    fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
+        Records::read(&self.0, key)
+    }
+}
+
+impl History for StoredHistory {
     fn scan_oldest(&self, table: Table, visit: Visit<'_>) {
         // Retention looks again; what is broken shows where it is needed.
-        if let Err(error) = self.scan_table(table, visit) {
+        if let Err(error) = self.0.scan_table(table, visit) {
             tracing::warn!(%error, "read the oldest records");
         }
     }

@@ -1,4 +1,4 @@
-//! What every transport must do; run over the memory transport here and over QUIC by the tests package.
+//! What every transport must do; run over the memory transport here and over QUIC by the node's tests.
 
 use std::time::Duration;
 

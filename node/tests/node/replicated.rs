@@ -1,22 +1,16 @@
 //! The actors over the real consensus: three storages on disk, one memory network, leadership as Raft has it.
 
-use std::{
-    collections::BTreeMap,
-    path::Path,
-    sync::Arc,
-    time::{Duration, Instant, SystemTime},
-};
+use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 
 use quorla_actors::{
     lease::LeaseTerms,
     membership::MembershipSettings,
-    replica::{ConsensusReplica, Leader, Replica},
+    replica::{Leader, Replica},
     root::{Actors, AgentSettings, Ground, RestartBudget, SchedulerSettings, Settings},
 };
 use quorla_consensus::{
-    Channel, Clock, Consensus, DataDirectory, FOUNDING_RAFT_ID, GroupId, Identity, Lane, Peer, ReadLevel, Storage,
-    Transport, Tuning, View, request_admission,
-    transport::memory::{Incoming, MemoryNetwork},
+    Consensus, DataDirectory, FOUNDING_RAFT_ID, GroupId, Identity, Lane, ReadLevel, Storage, Tuning, View,
+    request_admission,
 };
 use quorla_ledger::{
     Command, Reply,
@@ -32,20 +26,24 @@ use quorla_ledger::{
     trust::NewRoot,
     units::{Bytes, MilliCpu},
 };
+use quorla_node::clock::SystemClock;
+use quorla_node::replica::ConsensusReplica;
+use quorla_platform::Clock;
+use quorla_platform::transport::{
+    Channel, Peer, Transport,
+    memory::{Incoming, MemoryNetwork},
+};
 use tempfile::TempDir;
 use tokio::{
     sync::{mpsc, watch},
     task::JoinSet,
 };
 
-use crate::{
-    scripted::Scripted,
-    world::{DRAIN, spec},
-};
+use crate::scripted::{Scripted, spec};
 
 const CLUSTER: ClusterId = ClusterId(7);
-
-struct Wall(Instant);
+/// How long a node may take to stop; long enough that no attempt is killed.
+const DRAIN: Duration = Duration::from_secs(20);
 
 struct Node {
     consensus: Consensus,
@@ -53,17 +51,6 @@ struct Node {
     actors: Option<Actors>,
     kind: Scripted,
     _serving: JoinSet<()>,
-}
-
-impl Clock for Wall {
-    fn wall_ms(&self) -> u64 {
-        let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap();
-        u64::try_from(since.as_millis()).unwrap()
-    }
-
-    fn boot_ms(&self) -> u64 {
-        u64::try_from(self.0.elapsed().as_millis()).unwrap()
-    }
 }
 
 /// A node that founds the group, or asks its founder to be admitted.
@@ -90,7 +77,7 @@ async fn node(network: &MemoryNetwork, number: u8, path: &Path, founder: Option<
         tuning: Tuning::default(),
         defect: Defect::None,
     };
-    let clock: Arc<dyn Clock> = Arc::new(Wall(Instant::now()));
+    let clock: Arc<dyn Clock> = Arc::new(SystemClock);
     let consensus = Consensus::start(settings, Arc::clone(&transport), Arc::clone(&clock)).await.unwrap();
     if founder.is_none() {
         let root = NewRoot { id: RootId([1; 32]), certificate: Vec::new(), cross: None, wrapped_key: Vec::new() };

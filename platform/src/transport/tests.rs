@@ -1,10 +1,11 @@
 //! The memory transport does what every transport must.
 
 use futures::future::BoxFuture;
-use quorla_consensus::transport::memory::{Incoming, MemoryNetwork, MemoryTransport};
-use quorla_consensus::transport::suite::{self, Subject};
-use quorla_consensus::{Channel, Duplex, Peer, Transport};
 use tokio::sync::{Mutex, mpsc};
+
+use super::memory::{Incoming, MemoryNetwork, MemoryTransport};
+use super::suite::{self, Subject};
+use super::{Channel, Duplex, Peer, Transport};
 
 struct Memory {
     transport: MemoryTransport,

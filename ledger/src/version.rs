@@ -17,6 +17,8 @@ use crate::{
 /// cover signals and timeouts too, and a code that is not listed is not retried. Before, they covered only the codes of
 /// programs, and every timeout was retried.
 pub const CODES_AS_REPORTED: u8 = 2;
+/// From this version on, nodes can register counted resources, such as GPUs.
+pub const COUNTED_RESOURCES: u8 = 2;
 /// From this version on, queues can have rates, and nodes report the start of attempts.
 pub const QUEUE_RATES: u8 = 2;
 /// From this version on, the end of a call says whether the call has written output.

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use quorla_api::CountedResources;
 use quorla_ledger::{
     codec::encode_command,
-    command::{COMMAND_VERSION, Command, RegisterNode},
+    command::{Command, RegisterNode},
     ids::BootId,
     reply::{Refusal, Reply},
     units::Millis,
+    version::COUNTED_RESOURCES,
 };
 use ractor::ActorRef;
 
@@ -46,14 +47,14 @@ impl AgentState {
         RegisterNode { key, name, capacity, labels, boot, command_version, host: self.arguments.host }
     }
 
-    /// Whether counted resources can be registered. Older versions can't read a ledger that has them. So configured ones are
-    /// registered when all nodes are upgraded, and detected GPUs only after the first command of the new version.
+    /// Whether counted resources can be registered. Release 0.1.0 can't read a ledger that has them. So configured ones are
+    /// registered when all nodes know them, and detected GPUs only after the first command that 0.1.0 does not know.
     fn may_register_counted(&self) -> bool {
         let AgentSettings { counted_are_configured, .. } = self.arguments.settings;
         let now = self.arguments.replica.boot_time();
         inspect(&*self.arguments.replica, |ledger| {
-            let all_know = counted_are_configured && ledger.node_without(COMMAND_VERSION).is_none();
-            ledger.command_version() >= COMMAND_VERSION || all_know && now >= self.counted_again_at
+            let all_know = counted_are_configured && ledger.node_without(COUNTED_RESOURCES).is_none();
+            ledger.command_version() >= COUNTED_RESOURCES || all_know && now >= self.counted_again_at
         })
     }
 

@@ -1,7 +1,7 @@
-//! What this program is as far as versions go, in one place: its own, and what it speaks and reads.
+//! The version of this program, and the versions of protocols and formats that it supports.
 //!
-//! Nodes of two versions that follow each other work together: of the protocols that both speak the newest is chosen with the
-//! handshake, and commands that an older one does not know wait (R8). The bytes for versions in frames below that are checked only.
+//! It works with the nodes, clients and data of every earlier release, so no version is ever removed. Two nodes choose the
+//! newest protocol that both speak, and a new kind of command is refused until all nodes know it (R8).
 
 use quorla_ledger::Defect;
 
@@ -11,7 +11,7 @@ pub const DATA_FORMAT: u32 = quorla_consensus::directory::FORMAT_VERSION;
 /// The version of commands that brought sessions.
 pub const SESSIONS: u8 = quorla_ledger::version::SESSIONS;
 
-/// Set for a debug build, it plays the version that follows this one: so upgrades are tested with one build.
+/// With this variable, a debug build simulates the next version, so that one build can test upgrades.
 const PLAYS_NEXT: &str = "QUORLA_PLAYS_NEXT_VERSION";
 
 /// Application protocols of the node plane, newest first.
@@ -19,7 +19,7 @@ const NODE_PROTOCOLS: [&[u8]; 1] = [b"quorla-node/1"];
 /// The one that the next version would bring.
 const NEXT_NODE_PROTOCOL: &[u8] = b"quorla-node/2";
 
-/// This build: itself, or the one that it plays.
+/// Whether this build simulates the next version.
 #[must_use]
 pub fn build() -> Defect {
     let plays_next = cfg!(debug_assertions) && std::env::var_os(PLAYS_NEXT).is_some();
@@ -39,7 +39,7 @@ pub(crate) fn node_protocols() -> Vec<Vec<u8>> {
     next.into_iter().chain(NODE_PROTOCOLS).map(<[u8]>::to_vec).collect()
 }
 
-/// Whether a handshake chose one of them.
+/// Whether a handshake chose a protocol of the node plane.
 pub(crate) fn is_node_protocol(chosen: &[u8]) -> bool {
     chosen.starts_with(b"quorla-node/")
 }

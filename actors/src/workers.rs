@@ -23,11 +23,11 @@ use tokio::time::timeout;
 
 use crate::{agent::ending, metrics, replica::Replica};
 
-pub use desk::{CallEnded, Desk, DeskOrder, Page};
 use host::HostMessage;
+pub use session::{CallEnded, Page, SessionOrder, WorkerSession};
 
-mod desk;
 pub(crate) mod host;
+mod session;
 
 /// Workers that are connected to one node at a time.
 pub const WORKERS_OPEN_MAX: usize = 256;
@@ -80,12 +80,12 @@ struct Shared {
     replica: Arc<dyn Replica>,
     /// A worker that says nothing for so long is gone.
     patience: Millis,
-    desks: Mutex<Desks>,
+    registry: Mutex<Registry>,
 }
 
 #[derive(Default)]
-struct Desks {
-    open: BTreeMap<WorkerId, Arc<Desk>>,
+struct Registry {
+    open: BTreeMap<WorkerId, Arc<WorkerSession>>,
     host: Option<ActorRef<HostMessage>>,
     is_closing: bool,
 }
@@ -100,88 +100,88 @@ pub(crate) struct WorkerId {
 impl Workers {
     /// Nobody yet.
     pub(crate) fn new(replica: Arc<dyn Replica>, patience: Millis) -> Self {
-        Self { shared: Arc::new(Shared { replica, patience, desks: Mutex::default() }) }
+        Self { shared: Arc::new(Shared { replica, patience, registry: Mutex::default() }) }
     }
 
     /// Gives a worker its desk, once it has an epoch. The same worker again gets the same one.
     ///
     /// # Errors
     /// When the ledger does not take it or does not answer, and when there is no room for it here.
-    pub async fn open(&self, opening: Opening) -> Result<Arc<Desk>, OpenError> {
-        let desk = self.desk_of(opening)?;
-        let opened = timeout(OPEN_MAX, desk.opened()).await;
-        opened.unwrap_or(Err(OpenError::NoAnswer)).map(|()| desk)
+    pub async fn open(&self, opening: Opening) -> Result<Arc<WorkerSession>, OpenError> {
+        let session = self.find_or_create(opening)?;
+        let opened = timeout(OPEN_MAX, session.opened()).await;
+        opened.unwrap_or(Err(OpenError::NoAnswer)).map(|()| session)
     }
 
     /// The desk of an open worker.
-    pub fn find(&self, id: u128, owner: &[u8; 32]) -> Option<Arc<Desk>> {
+    pub fn find(&self, id: u128, owner: &[u8; 32]) -> Option<Arc<WorkerSession>> {
         let id = WorkerId { id, owner: *owner };
-        self.desks().open.get(&id).filter(|desk| desk.is_open()).cloned()
+        self.registry().open.get(&id).filter(|session| session.is_open()).cloned()
     }
 
     /// Takes nobody new, and lets what workers have end for so long; has moved elsewhere what is left then. After that
     /// they are gone.
     pub(crate) async fn rest(&self, patience: Duration) {
-        let desks = self.close();
-        desks.iter().for_each(|desk| desk.announce_closing());
-        join_all(desks.into_iter().map(|desk| see_out(desk, patience))).await;
+        let sessions = self.close();
+        sessions.iter().for_each(|session| session.announce_closing());
+        join_all(sessions.into_iter().map(|session| drain(session, patience))).await;
     }
 
     /// Answers nobody from now on. Workers without calls leave the ledger, within that time at most; others go on until
     /// their lease ends, and report at another node.
     pub(crate) async fn leave(&self, patience: Duration) {
-        let desks = self.close();
-        desks.iter().for_each(|desk| desk.shut());
-        let idle = desks.into_iter().filter(|desk| desk.is_idle());
-        join_all(idle.map(|desk| end_epoch(desk, patience))).await;
+        let sessions = self.close();
+        sessions.iter().for_each(|session| session.shut());
+        let idle = sessions.into_iter().filter(|session| session.is_idle());
+        join_all(idle.map(|session| end_epoch(session, patience))).await;
     }
 
     /// Who starts agents from now on. Whoever was here had its agent from a former one, and is gone.
-    pub(crate) fn seat_host(&self, host: Option<ActorRef<HostMessage>>) {
-        let mut desks = self.desks();
-        desks.host = host;
-        std::mem::take(&mut desks.open).into_values().for_each(|desk| desk.end(None));
-        count(&desks);
+    pub(crate) fn set_host(&self, host: Option<ActorRef<HostMessage>>) {
+        let mut registry = self.registry();
+        registry.host = host;
+        std::mem::take(&mut registry.open).into_values().for_each(|session| session.end(None));
+        count(&registry);
     }
 
     /// The agent of a worker is gone.
     pub(crate) fn forget(&self, id: &WorkerId) {
-        let mut desks = self.desks();
-        if let Some(desk) = desks.open.remove(id) {
-            desk.end(None);
+        let mut registry = self.registry();
+        if let Some(session) = registry.open.remove(id) {
+            session.end(None);
         }
-        count(&desks);
+        count(&registry);
     }
 
-    fn desk_of(&self, opening: Opening) -> Result<Arc<Desk>, OpenError> {
+    fn find_or_create(&self, opening: Opening) -> Result<Arc<WorkerSession>, OpenError> {
         let Shared { replica, patience, .. } = &*self.shared;
         let (id, expected_by) = (opening.worker_id(), replica.boot_time().after(*patience));
-        let mut desks = self.desks();
-        if let Some(desk) = desks.open.get(&id) {
-            desk.await_until(expected_by);
-            return Ok(Arc::clone(desk));
+        let mut registry = self.registry();
+        if let Some(session) = registry.open.get(&id) {
+            session.keep_alive_until(expected_by);
+            return Ok(Arc::clone(session));
         }
-        let host = desks.host.clone().filter(|_| !desks.is_closing).ok_or(OpenError::Closing)?;
-        let of_one = desks.open.keys().filter(|open| open.owner == id.owner).count();
-        if desks.open.len() >= WORKERS_OPEN_MAX || of_one >= WORKERS_OPEN_OF_ONE_MAX {
+        let host = registry.host.clone().filter(|_| !registry.is_closing).ok_or(OpenError::Closing)?;
+        let of_one = registry.open.keys().filter(|open| open.owner == id.owner).count();
+        if registry.open.len() >= WORKERS_OPEN_MAX || of_one >= WORKERS_OPEN_OF_ONE_MAX {
             return Err(OpenError::Exhausted);
         }
-        let desk = Arc::new(Desk::new(Arc::clone(replica), expected_by));
-        host.cast(HostMessage::Open { opening, desk: Arc::clone(&desk) }).map_err(|_| OpenError::Closing)?;
-        desks.open.insert(id, Arc::clone(&desk));
-        count(&desks);
-        Ok(desk)
+        let session = Arc::new(WorkerSession::new(Arc::clone(replica), expected_by));
+        host.cast(HostMessage::Open { opening, session: Arc::clone(&session) }).map_err(|_| OpenError::Closing)?;
+        registry.open.insert(id, Arc::clone(&session));
+        count(&registry);
+        Ok(session)
     }
 
     /// Takes nobody new. Gives those that are here.
-    fn close(&self) -> Vec<Arc<Desk>> {
-        let mut desks = self.desks();
-        desks.is_closing = true;
-        desks.open.values().cloned().collect()
+    fn close(&self) -> Vec<Arc<WorkerSession>> {
+        let mut registry = self.registry();
+        registry.is_closing = true;
+        registry.open.values().cloned().collect()
     }
 
-    fn desks(&self) -> MutexGuard<'_, Desks> {
-        self.shared.desks.lock().unwrap_or_else(PoisonError::into_inner)
+    fn registry(&self) -> MutexGuard<'_, Registry> {
+        self.shared.registry.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -193,25 +193,25 @@ impl Opening {
 
 impl fmt::Debug for Workers {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Workers").field("open", &self.desks().open.len()).finish_non_exhaustive()
+        out.debug_struct("Workers").field("open", &self.registry().open.len()).finish_non_exhaustive()
     }
 }
 
-async fn see_out(desk: Arc<Desk>, patience: Duration) {
-    if let Some(agent) = desk.agent() {
+async fn drain(session: Arc<WorkerSession>, patience: Duration) {
+    if let Some(agent) = session.agent() {
         ending::rest(agent, patience).await;
     }
-    end_epoch(desk, STOP_MAX).await;
+    end_epoch(session, STOP_MAX).await;
 }
 
 /// One that does not end in time does with its lease.
-async fn end_epoch(desk: Arc<Desk>, patience: Duration) {
-    if let Some(agent) = desk.agent() {
+async fn end_epoch(session: Arc<WorkerSession>, patience: Duration) {
+    if let Some(agent) = session.agent() {
         ending::drain(agent, patience).await;
     }
 }
 
-fn count(desks: &Desks) {
-    let open = u32::try_from(desks.open.len()).expect("bounded");
+fn count(registry: &Registry) {
+    let open = u32::try_from(registry.open.len()).expect("bounded");
     ::metrics::gauge!(metrics::WORKERS).set(f64::from(open));
 }

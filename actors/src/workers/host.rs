@@ -16,7 +16,7 @@ use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, RpcReplyPort, Supervi
 use ractor_cluster::RactorMessage;
 use tokio::{sync::watch, task::JoinSet};
 
-use super::{Opening, WorkerId, Workers, desk::Desk};
+use super::{Opening, WorkerId, Workers, session::WorkerSession};
 use crate::{
     agent::{Agent, AgentArguments, AgentMessage, AgentSettings},
     replica::Replica,
@@ -28,7 +28,7 @@ use crate::{
 #[derive(RactorMessage)]
 pub(crate) enum HostMessage {
     /// A worker has a desk, and needs an agent.
-    Open { opening: Opening, desk: Arc<Desk> },
+    Open { opening: Opening, session: Arc<WorkerSession> },
 }
 
 /// The actor.
@@ -48,7 +48,7 @@ pub(crate) struct HostState {
     arguments: HostArguments,
     agents: BTreeMap<ActorId, WorkerId>,
     /// Each sees one worker off.
-    ushers: JoinSet<()>,
+    watchers: JoinSet<()>,
 }
 
 impl Actor for Host {
@@ -61,8 +61,8 @@ impl Actor for Host {
         myself: ActorRef<HostMessage>,
         arguments: HostArguments,
     ) -> Result<HostState, ActorProcessingErr> {
-        arguments.workers.seat_host(Some(myself));
-        Ok(HostState { arguments, agents: BTreeMap::new(), ushers: JoinSet::new() })
+        arguments.workers.set_host(Some(myself));
+        Ok(HostState { arguments, agents: BTreeMap::new(), watchers: JoinSet::new() })
     }
 
     async fn handle(
@@ -71,14 +71,14 @@ impl Actor for Host {
         message: HostMessage,
         state: &mut HostState,
     ) -> Result<(), ActorProcessingErr> {
-        reap(&mut state.ushers)?;
-        let HostMessage::Open { opening, desk } = message;
+        reap(&mut state.watchers)?;
+        let HostMessage::Open { opening, session } = message;
         let id = opening.worker_id();
-        let arguments = state.arguments.of_worker(opening, &desk);
+        let arguments = state.arguments.of_worker(opening, &session);
         let (agent, _) = Agent::spawn_linked(None, Agent, arguments, myself.get_cell()).await?;
         state.agents.insert(agent.get_id(), id);
-        desk.seat(agent.clone());
-        state.ushers.spawn(see_off(desk, agent));
+        session.set_agent(agent.clone());
+        state.watchers.spawn(end_epoch_when_done(session, agent));
         Ok(())
     }
 
@@ -99,38 +99,38 @@ impl Actor for Host {
         if let Some(id) = state.agents.remove(&cell.get_id()) {
             state.arguments.workers.forget(&id);
         }
-        reap(&mut state.ushers)
+        reap(&mut state.watchers)
     }
 
     async fn post_stop(&self, _: ActorRef<HostMessage>, state: &mut HostState) -> Result<(), ActorProcessingErr> {
-        state.arguments.workers.seat_host(None);
+        state.arguments.workers.set_host(None);
         Ok(())
     }
 }
 
 impl HostArguments {
     /// What a worker's agent starts with. What the disk of this node has room for is of no matter to the worker.
-    fn of_worker(&self, opening: Opening, desk: &Arc<Desk>) -> AgentArguments {
+    fn of_worker(&self, opening: Opening, session: &Arc<WorkerSession>) -> AgentArguments {
         let Opening { id, owner, name, slots, labels } = opening;
         let key = NodeKey::of_worker(id, &Principal(owner));
         let capacity = Resources { slots, ..Resources::default() };
         let disk = watch::channel(DiskLevel::Fine).1;
         let settings = AgentSettings { key, name, capacity, labels, disk, ..self.settings.clone() };
-        let (replica, kind, seats) = (Arc::clone(&self.replica), Arc::clone(desk).kind(), self.seats.clone());
+        let (replica, kind, seats) = (Arc::clone(&self.replica), Arc::clone(session).kind(), self.seats.clone());
         AgentArguments { settings, host: Some(self.settings.key), replica, kind, seats }
     }
 }
 
 /// Waits until a worker goes, and has its epoch ended.
-async fn see_off(desk: Arc<Desk>, agent: ActorRef<AgentMessage>) {
+async fn end_epoch_when_done(session: Arc<WorkerSession>, agent: ActorRef<AgentMessage>) {
     let leaves = async {
-        desk.leaves().await;
+        session.leaves().await;
         // An agent that is gone has nothing left to end.
         let _ = agent.call(AgentMessage::Rest, None).await;
     };
     let end: fn(RpcReplyPort<()>) -> AgentMessage = tokio::select! {
         () = leaves => AgentMessage::Drain,
-        () = desk.falls_silent() => {
+        () = session.expired() => {
             tracing::debug!("a worker was silent for its whole lease");
             AgentMessage::Abandon
         }

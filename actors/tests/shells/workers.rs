@@ -6,7 +6,9 @@ use std::{
 };
 
 use futures::future::join_all;
-use quorla_actors::workers::{CallEnded, Desk, DeskOrder, OpenError, Opening, Page, WORKERS_OPEN_OF_ONE_MAX, Workers};
+use quorla_actors::workers::{
+    CallEnded, OpenError, Opening, Page, SessionOrder, WORKERS_OPEN_OF_ONE_MAX, WorkerSession, Workers,
+};
 use quorla_ledger::{
     command::{Command, EndAttempt},
     ids::{Fence, JobId},
@@ -33,9 +35,9 @@ async fn workers(node: &Node) -> Workers {
 }
 
 /// Asks until there is something to do.
-async fn orders(desk: &Desk, mut after: u64) -> Page {
+async fn orders(session: &WorkerSession, mut after: u64) -> Page {
     loop {
-        let page = desk.take(after, Instant::now() + DRAIN).await.expect("the worker is there");
+        let page = session.take(after, Instant::now() + DRAIN).await.expect("the worker is there");
         if !page.orders.is_empty() {
             return page;
         }
@@ -46,7 +48,7 @@ async fn orders(desk: &Desk, mut after: u64) -> Page {
 /// The one call on a page.
 fn call(page: &Page) -> (JobId, Fence) {
     match page.orders.as_slice() {
-        [DeskOrder::Run(start)] => (start.order.job, start.order.fence),
+        [SessionOrder::Run(start)] => (start.order.job, start.order.fence),
         orders => panic!("no single call: {orders:?}"),
     }
 }
@@ -61,17 +63,17 @@ fn ended((job, fence): (JobId, Fence), exit: Exit) -> Vec<CallEnded> {
 async fn a_call_runs_at_its_worker_and_its_end_is_recorded_when_the_report_is_answered() {
     let mut world = World::new();
     let node = world.node(1).await;
-    let desk = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
-    let first = desk.take(0, Instant::now()).await.unwrap();
+    let session = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
+    let first = session.take(0, Instant::now()).await.unwrap();
     assert_eq!((first.orders.len(), first.closing), (0, false));
     assert!(first.lease_left > Millis(0));
     let job = world.call("resize");
-    let page = orders(&desk, first.next).await;
+    let page = orders(&session, first.next).await;
     assert_eq!(call(&page).0, job);
-    assert_eq!(orders(&desk, first.next).await.orders, page.orders, "as if the answer had got lost");
-    assert!(desk.take(page.next, Instant::now()).await.unwrap().orders.is_empty(), "it came");
+    assert_eq!(orders(&session, first.next).await.orders, page.orders, "as if the answer had got lost");
+    assert!(session.take(page.next, Instant::now()).await.unwrap().orders.is_empty(), "it came");
     for _ in 0..2 {
-        assert!(desk.report(ended(call(&page), Exit::Code(0))).await);
+        assert!(session.report(ended(call(&page), Exit::Code(0))).await);
         assert!(matches!(world.job(job).state, JobState::Succeeded { .. }));
     }
 }
@@ -80,28 +82,28 @@ async fn a_call_runs_at_its_worker_and_its_end_is_recorded_when_the_report_is_an
 async fn a_cancelled_call_keeps_its_place_until_its_end_is_reported() {
     let mut world = World::new();
     let node = world.node(1).await;
-    let desk = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
+    let session = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
     let (cancelled, next) = (world.call("resize"), world.call("resize"));
-    let page = orders(&desk, 0).await;
+    let page = orders(&session, 0).await;
     let running = call(&page);
     world.cancel(cancelled);
-    let stop = orders(&desk, page.next).await;
-    assert_eq!(stop.orders, [DeskOrder::Stop { fence: running.1, grace: Millis(1_000) }]);
+    let stop = orders(&session, page.next).await;
+    assert_eq!(stop.orders, [SessionOrder::Stop { fence: running.1, grace: Millis(1_000) }]);
     assert!(matches!(world.job(next).state, JobState::Queued { .. }));
-    desk.report(ended(running, Exit::GivenUp)).await;
+    session.report(ended(running, Exit::GivenUp)).await;
     assert!(matches!(world.job(cancelled).state, JobState::Cancelled { .. }));
-    assert_eq!(call(&orders(&desk, stop.next).await).0, next);
+    assert_eq!(call(&orders(&session, stop.next).await).0, next);
 }
 
 #[tokio::test]
 async fn an_end_that_this_node_can_not_have_recorded_is_not_said_to_be() {
     let mut world = World::with_lease(SHORT_LEASE);
     let (leader, node) = (world.node(1).await, world.node(2).await);
-    let desk = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
+    let session = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
     let job = world.call("resize");
-    let page = orders(&desk, 0).await;
+    let page = orders(&session, 0).await;
     world.cut(&node, &[&leader]);
-    assert!(!desk.report(ended(call(&page), Exit::Code(0))).await, "the lease ends first");
+    assert!(!session.report(ended(call(&page), Exit::Code(0))).await, "the lease ends first");
     assert!(!world.job(job).state.is_ended());
 }
 
@@ -110,26 +112,26 @@ async fn what_a_leaving_worker_gives_back_does_not_come_to_it_again() {
     let mut world = World::new();
     let node = world.node(1).await;
     world.until_up(1).await;
-    let desk = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
+    let session = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
     let job = world.call("resize");
-    let page = orders(&desk, 0).await;
+    let page = orders(&session, 0).await;
     // Of the word that it takes nothing more.
     world.lose(1);
-    tokio::join!(desk.report(ended(call(&page), Exit::GivenUp)), desk.close());
+    tokio::join!(session.report(ended(call(&page), Exit::GivenUp)), session.close());
     let record = world.job(job);
     assert_eq!((record.attempts_made, record.losses), (1, 0));
     assert!(matches!(record.state, JobState::Queued { .. }));
 }
 
 #[tokio::test]
-async fn inputs_for_which_a_desk_has_no_room_come_when_the_worker_asks_for_more() {
+async fn inputs_that_exceed_the_buffer_arrive_with_later_polls() {
     let mut world = World::new();
     let node = world.node(1).await;
-    let desk = workers(&node).await.open(Opening { slots: 3, ..opening(1, "resizer") }).await.unwrap();
+    let session = workers(&node).await.open(Opening { slots: 3, ..opening(1, "resizer") }).await.unwrap();
     let jobs: BTreeSet<JobId> = (0..3).map(|_| world.call_with("resize", vec![b'1'; 700_000])).collect();
     let (mut given, mut after) = (BTreeSet::new(), 0);
     while given.len() < jobs.len() {
-        let page = orders(&desk, after).await;
+        let page = orders(&session, after).await;
         assert!(given.insert(call(&page).0), "each comes once, for two are too large for one desk");
         after = page.next;
     }
@@ -159,19 +161,19 @@ async fn what_a_silent_worker_had_runs_again_at_another_one() {
 async fn a_worker_is_told_to_stop_what_the_ledger_does_not_want_and_is_gone_with_its_epoch() {
     let mut world = World::with_lease(SHORT_LEASE);
     let node = world.node(1).await;
-    let desk = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
+    let session = workers(&node).await.open(opening(1, "resizer")).await.unwrap();
     world.call("resize");
-    let page = orders(&desk, 0).await;
+    let page = orders(&session, 0).await;
     // As if the worker had reported it at another node.
     let CallEnded { job, fence, end, tails } = ended(call(&page), Exit::Code(0)).remove(0);
     let report = EndAttempt { job, fence, end, tails, refill: false, asked: false };
     assert_eq!(world.apply(&Command::EndAttempt(report)), Reply::AttemptEnded { next: None });
-    let stop = orders(&desk, page.next).await;
-    assert_eq!(stop.orders, [DeskOrder::Stop { fence, grace: Millis(0) }]);
+    let stop = orders(&session, page.next).await;
+    assert_eq!(stop.orders, [SessionOrder::Stop { fence, grace: Millis(0) }]);
     let NodeRecord { id: node, epoch, .. } = world.until_workers(1).await.remove(0);
     assert_eq!(world.apply(&Command::LapseNode { node, epoch }), Reply::NodeLapsed);
     let mut after = stop.next;
-    while let Some(page) = desk.take(after, Instant::now() + DRAIN).await {
+    while let Some(page) = session.take(after, Instant::now() + DRAIN).await {
         after = page.next;
     }
 }
@@ -181,14 +183,14 @@ async fn a_worker_that_says_good_bye_ends_its_calls_first() {
     let mut world = World::new();
     let node = world.node(1).await;
     let workers = workers(&node).await;
-    let desk = workers.open(opening(1, "resizer")).await.unwrap();
+    let session = workers.open(opening(1, "resizer")).await.unwrap();
     let job = world.call("resize");
-    let page = orders(&desk, 0).await;
+    let page = orders(&session, 0).await;
     let working = async {
-        while !desk.take(page.next, Instant::now() + DRAIN).await.unwrap().closing {}
-        desk.report(ended(call(&page), Exit::Code(0))).await;
+        while !session.take(page.next, Instant::now() + DRAIN).await.unwrap().closing {}
+        session.report(ended(call(&page), Exit::Code(0))).await;
     };
-    tokio::join!(desk.close(), working);
+    tokio::join!(session.close(), working);
     assert!(matches!(world.job(job).state, JobState::Succeeded { .. }));
     assert!(workers.find(1, &OWNER).is_none());
     world.until_workers(0).await;
@@ -199,14 +201,14 @@ async fn a_node_that_rests_lets_calls_end_and_takes_no_workers() {
     let mut world = World::new();
     let node = world.node(1).await;
     let workers = workers(&node).await;
-    let desk = workers.open(opening(1, "resizer")).await.unwrap();
+    let session = workers.open(opening(1, "resizer")).await.unwrap();
     let job = world.call("resize");
-    let page = orders(&desk, 0).await;
+    let page = orders(&session, 0).await;
     let actors = node.actors.lock().await.take().unwrap();
     let working = async {
-        while !desk.take(page.next, Instant::now() + DRAIN).await.unwrap().closing {}
+        while !session.take(page.next, Instant::now() + DRAIN).await.unwrap().closing {}
         assert_eq!(workers.open(opening(2, "late")).await.unwrap_err(), OpenError::Closing);
-        desk.report(ended(call(&page), Exit::Code(0))).await;
+        session.report(ended(call(&page), Exit::Code(0))).await;
     };
     tokio::join!(actors.rest(DRAIN), working);
     world.until_workers(0).await;
@@ -222,10 +224,10 @@ async fn workers_are_told_why_they_are_not_taken_and_found_by_their_owner_only()
     let workers = workers(&node).await;
     let taken = workers.open(opening(1, "node-1")).await.unwrap_err();
     assert_eq!(taken, OpenError::Refused(Refusal::NodeNameIsTaken));
-    let desk = workers.open(opening(2, "resizer")).await.unwrap();
+    let session = workers.open(opening(2, "resizer")).await.unwrap();
     let again = workers.open(opening(2, "resizer")).await.unwrap();
-    assert!(Arc::ptr_eq(&desk, &again));
-    assert!(workers.find(2, &OWNER).is_some_and(|found| Arc::ptr_eq(&desk, &found)));
+    assert!(Arc::ptr_eq(&session, &again));
+    assert!(workers.find(2, &OWNER).is_some_and(|found| Arc::ptr_eq(&session, &found)));
     assert!(workers.find(2, &[8; 32]).is_none());
 }
 

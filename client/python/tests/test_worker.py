@@ -29,7 +29,7 @@ def run(fence: int, function: str, value: str = "") -> dict[str, Any]:
     return {"run": {**call, "deadline_ms": None, "array_index": None}}
 
 
-class Desk:
+class Host:
     """A node's side of a worker."""
 
     def __init__(self) -> None:
@@ -82,8 +82,8 @@ def working(worker: quorla.Worker) -> Iterator[None]:
 
 
 def test_whatever_happens_in_a_function_there_is_an_outcome() -> None:
-    desk = Desk()
-    with Node(desk.answer) as node:
+    host = Host()
+    with Node(host.answer) as node:
         worker = quorla.Worker(quorla.Client(node.url, TOKEN), name="w", labels={"gpu": "a100"})
 
         @worker.function("double", version="2")
@@ -92,10 +92,10 @@ def test_whatever_happens_in_a_function_there_is_an_outcome() -> None:
                 raise quorla.Failure("it is too small", code=3)
             return {"twice": value * 2, "by": job.id}
 
-        desk.pages.put(page(run(1, "double", '"ä"'), run(2, "double", '"small"'), run(3, "double", "{")))
-        desk.pages.put(page(run(4, "double", "{}"), run(5, "double", '"' + "x" * 40_000 + '"')))
+        host.pages.put(page(run(1, "double", '"ä"'), run(2, "double", '"small"'), run(3, "double", "{")))
+        host.pages.put(page(run(4, "double", "{}"), run(5, "double", '"' + "x" * 40_000 + '"')))
         with working(worker):
-            outcomes = desk.outcomes(5)
+            outcomes = host.outcomes(5)
     assert outcomes[1] == {"done": '{"twice":"ää","by":"job-1"}'}
     assert outcomes[2] == {"failed": {"code": 3, "message": "it is too small"}}
     failed = {fence: outcomes[fence]["failed"] for fence in (3, 4, 5)}
@@ -107,8 +107,8 @@ def test_whatever_happens_in_a_function_there_is_an_outcome() -> None:
 
 
 def test_what_each_call_prints_is_told_before_its_end() -> None:
-    desk, both = Desk(), threading.Barrier(2)
-    with Node(desk.answer) as node:
+    host, both = Host(), threading.Barrier(2)
+    with Node(host.answer) as node:
         worker = quorla.Worker(quorla.Client(node.url, TOKEN))
 
         @worker.function("say")
@@ -120,9 +120,9 @@ def test_what_each_call_prints_is_told_before_its_end() -> None:
                 print(word, end=" ")
             raise ValueError("no more")
 
-        desk.pages.put(page(run(1, "say", '"one"'), run(2, "say", '"two"'), run(3, "say")))
+        host.pages.put(page(run(1, "say", '"one"'), run(2, "say", '"two"'), run(3, "say")))
         with working(worker):
-            ends = {end["fence"]: end for end in (desk.ends.get(timeout=PATIENCE) for _ in range(3))}
+            ends = {end["fence"]: end for end in (host.ends.get(timeout=PATIENCE) for _ in range(3))}
     assert [ends[fence]["printed"] for fence in (1, 2, 3)] == ["one " * 100, "two " * 100, None]
     assert not any(asked.path.endswith("/output") and not asked.json["output"] for asked in node.asked)
 
@@ -132,25 +132,25 @@ def test_ends_do_not_wait_for_a_node_that_takes_no_printed_text(
     refusal: Answer | None, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("DEBUG", "quorla")
-    desk = Desk()
+    host = Host()
 
     def answer(asked: Asked) -> Answer | None:
-        return refusal if asked.path.endswith("/output") else desk.answer(asked)
+        return refusal if asked.path.endswith("/output") else host.answer(asked)
 
     with Node(answer) as node:
         worker = quorla.Worker(quorla.Client(node.url, TOKEN))
         worker.function("say")(lambda word, _job: print(word))
         with working(worker):
             for fence in (1, 2):
-                desk.pages.put(page(run(fence, "say", '"hi"')))
-                assert desk.outcomes(1) == {fence: {"done": "null"}}
+                host.pages.put(page(run(fence, "say", '"hi"')))
+                assert host.outcomes(1) == {fence: {"done": "null"}}
     assert [asked.path.endswith("/output") for asked in node.asked].count(True) == 1
     assert ["what functions print" in message for message in caplog.messages].count(True) == 1
 
 
 def test_a_call_tells_how_far_it_is_and_hears_that_it_is_to_stop() -> None:
-    desk = Desk()
-    with Node(desk.answer) as node:
+    host = Host()
+    with Node(host.answer) as node:
         worker = quorla.Worker(quorla.Client(node.url, TOKEN))
 
         @worker.function("scan")
@@ -158,18 +158,18 @@ def test_a_call_tells_how_far_it_is_and_hears_that_it_is_to_stop() -> None:
             job.progress(0.29, "a third")
             return "stopped" if job.cancelled.wait(PATIENCE) else "not told"
 
-        desk.pages.put(page(run(7, "scan")))
+        host.pages.put(page(run(7, "scan")))
         with working(worker):
-            assert desk.progress.get(timeout=PATIENCE)["progress"] == {"permille": 290, "message": "a third"}
-            desk.pages.put(page({"stop": {"fence": 7, "grace_ms": 10}}))
-            assert desk.outcomes(1) == {7: {"done": '"stopped"'}}
+            assert host.progress.get(timeout=PATIENCE)["progress"] == {"permille": 290, "message": "a third"}
+            host.pages.put(page({"stop": {"fence": 7, "grace_ms": 10}}))
+            assert host.outcomes(1) == {7: {"done": '"stopped"'}}
 
 
 def test_a_worker_that_is_not_known_any_more_opens_elsewhere_and_its_results_count(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    desk, goes_on = Desk(), threading.Event()
-    with Node(desk.answer) as one, Node(desk.answer) as other:
+    host, goes_on = Host(), threading.Event()
+    with Node(host.answer) as one, Node(host.answer) as other:
         worker = quorla.Worker(quorla.Client([one.url, other.url], TOKEN), name="w")
 
         @worker.function("wait")
@@ -177,12 +177,12 @@ def test_a_worker_that_is_not_known_any_more_opens_elsewhere_and_its_results_cou
             return goes_on.wait(PATIENCE)
 
         for told in (page(run(1, "wait")), None, page(run(2, "wait"))):
-            desk.pages.put(told)
+            host.pages.put(told)
         with working(worker):
-            first, second = (desk.openings.get(timeout=PATIENCE) for _ in range(2))
-            assert desk.keeps.get(timeout=PATIENCE) == (first["worker"], [1]), "whatever else it was given can go on"
+            first, second = (host.openings.get(timeout=PATIENCE) for _ in range(2))
+            assert host.keeps.get(timeout=PATIENCE) == (first["worker"], [1]), "whatever else it was given can go on"
             goes_on.set()
-            assert desk.outcomes(2) == {1: {"done": "true"}, 2: {"done": "true"}}
+            assert host.outcomes(2) == {1: {"done": "true"}, 2: {"done": "true"}}
     opened = [[asked.json for asked in node.asked if asked.path == "/v1/workers"] for node in (one, other)]
     assert opened in ([[first], [second]], [[second], [first]])
     assert first["worker"] != second["worker"]
@@ -193,7 +193,7 @@ def test_a_worker_that_is_not_known_any_more_opens_elsewhere_and_its_results_cou
 
 
 def test_what_a_lost_answer_said_is_asked_for_at_once() -> None:
-    desk, asked_again = Desk(), threading.Event()
+    host, asked_again = Host(), threading.Event()
     waits: list[int] = []
 
     def answer(asked: Asked) -> Answer | None:
@@ -202,7 +202,7 @@ def test_what_a_lost_answer_said_is_asked_for_at_once() -> None:
             if len(waits) == 1:
                 return None
             asked_again.set()
-        return desk.answer(asked)
+        return host.answer(asked)
 
     with Node(answer) as node:
         worker = quorla.Worker(quorla.Client(node.url, TOKEN))
@@ -213,8 +213,8 @@ def test_what_a_lost_answer_said_is_asked_for_at_once() -> None:
 
 
 def test_a_worker_that_stops_lets_its_calls_end_and_reports_them() -> None:
-    desk, begun, goes_on = Desk(), threading.Event(), threading.Event()
-    with Node(desk.answer) as node:
+    host, begun, goes_on = Host(), threading.Event(), threading.Event()
+    with Node(host.answer) as node:
         worker = quorla.Worker(quorla.Client(node.url, TOKEN))
 
         @worker.function("wait")
@@ -222,18 +222,18 @@ def test_a_worker_that_stops_lets_its_calls_end_and_reports_them() -> None:
             begun.set()
             return goes_on.wait(PATIENCE) and not job.cancelled.is_set()
 
-        desk.pages.put(page(run(1, "wait")))
+        host.pages.put(page(run(1, "wait")))
         with working(worker):
             assert begun.wait(PATIENCE)
             worker.stop()
             goes_on.set()
-    assert desk.ends.get_nowait()["outcome"] == {"done": "true"}
+    assert host.ends.get_nowait()["outcome"] == {"done": "true"}
     assert any(asked.method == "DELETE" for asked in node.asked)
 
 
 def test_a_function_is_offered_under_its_own_name_or_another() -> None:
-    desk = Desk()
-    with Node(desk.answer) as node:
+    host = Host()
+    with Node(host.answer) as node:
         worker = quorla.Worker(quorla.Client(node.url, TOKEN))
 
         @worker.function
@@ -247,9 +247,9 @@ def test_a_function_is_offered_under_its_own_name_or_another() -> None:
         worker.function("negated", "2")(lambda value, _job: -value)
         with pytest.raises(ValueError, match="no name of its own"):
             worker.function(lambda value, _job: value)
-        desk.pages.put(page(run(1, "double", "2"), run(2, "half", "2"), run(3, "negated", "2")))
+        host.pages.put(page(run(1, "double", "2"), run(2, "half", "2"), run(3, "negated", "2")))
         with working(worker):
-            assert desk.outcomes(3) == {1: {"done": "4"}, 2: {"done": "1"}, 3: {"done": "-2"}}
+            assert host.outcomes(3) == {1: {"done": "4"}, 2: {"done": "1"}, 3: {"done": "-2"}}
     assert node.asked[0].json["functions"][2] == {"name": "negated", "version": "2"}
 
 

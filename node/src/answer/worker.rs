@@ -2,8 +2,8 @@
 //!
 //! Checks and translates what a worker says, and shows workers to others. Its lease and what it was given are its desk's.
 
-mod astray;
 pub(super) mod call;
+mod failover;
 pub(super) mod function;
 pub(super) mod http;
 pub(super) mod progress;
@@ -13,7 +13,9 @@ use std::{sync::Arc, time::Duration};
 
 use quorla_actors::{
     messages::Start,
-    workers::{CallEnded, Desk, DeskOrder, OpenError, Opening, Page, WORKERS_OPEN_MAX, WORKERS_OPEN_OF_ONE_MAX},
+    workers::{
+        CallEnded, OpenError, Opening, Page, SessionOrder, WORKERS_OPEN_MAX, WORKERS_OPEN_OF_ONE_MAX, WorkerSession,
+    },
 };
 use quorla_client::{
     Call, CallEnd, CallOutcome, CallOutput, CallProgress, ErrorBody, ErrorCode, OpenWorker, Payload, ReadLevel, Reply,
@@ -55,9 +57,9 @@ impl Dispatch {
         }
         let labels = function::registered(attempt, functions, labels)?;
         let opening = Opening { id: worker.as_u128(), owner: principal.0, name, slots, labels };
-        let desk = self.workers.open(opening).await.map_err(|error| self.not_opened(attempt, &error))?;
+        let session = self.workers.open(opening).await.map_err(|error| self.not_opened(attempt, &error))?;
         // What is on it already comes with the first question for work.
-        let Page { lease_left, closing, .. } = desk.take(0, Instant::now()).await.ok_or_else(|| gone(attempt))?;
+        let Page { lease_left, closing, .. } = session.take(0, Instant::now()).await.ok_or_else(|| gone(attempt))?;
         let page = WorkPage { orders: Vec::new(), next: 0, lease_ms: lease_left.0, closing };
         Ok((self.applied_index(), Reply::Work(page)))
     }
@@ -66,15 +68,18 @@ impl Dispatch {
         let attempt = "take work";
         let TakeWork { worker, after, timeout_ms } = asked;
         let until = Instant::now() + Duration::from_millis(timeout_ms.min(WORK_MS_MAX));
-        let Some(desk) = self.desk(principal, worker) else {
+        let Some(session) = self.worker_session(principal, worker) else {
             let key = NodeKey::of_worker(worker.as_u128(), &principal);
-            if !matches!(timeout(LEAVE_MAX, self.leave_behind(attempt, &key, Vec::new(), None)).await, Ok(Ok(()))) {
+            if !matches!(
+                timeout(LEAVE_MAX, self.release_former_session(attempt, &key, Vec::new(), None)).await,
+                Ok(Ok(()))
+            ) {
                 tracing::debug!("the former place of a worker goes with its lease");
             }
             return Err(gone(attempt));
         };
         let page = tokio::select! {
-            page = desk.take(after, until) => page.ok_or_else(|| gone(attempt))?,
+            page = session.take(after, until) => page.ok_or_else(|| gone(attempt))?,
             () = self.closed() => return Err(self.shutting_down(attempt)),
         };
         Ok((self.applied_index(), Reply::Work(shown(page))))
@@ -87,11 +92,11 @@ impl Dispatch {
         let most = usize::try_from(SLOTS_MAX).expect("a worker's calls fit memory");
         bounded(attempt, &[("number of calls", output.len(), most)])
             .map_err(|error| error.hint("Report them in several requests."))?;
-        let desk = self.desk(principal, worker).ok_or_else(|| gone(attempt))?;
+        let session = self.worker_session(principal, worker).ok_or_else(|| gone(attempt))?;
         for CallOutput { job, fence, text, bytes_omitted } in output {
             let (job, printed) = (job, printed(&text, bytes_omitted));
             let has_room = self.consensus.inspect(|ledger| ledger.has_room_for_printed(job));
-            desk.note_printed(job, Fence(fence), if has_room { printed } else { printed.without_bytes() });
+            session.note_printed(job, Fence(fence), if has_room { printed } else { printed.without_bytes() });
         }
         Ok((self.applied_index(), Reply::OutputReported))
     }
@@ -106,8 +111,8 @@ impl Dispatch {
         bounded(attempt, &[("number of calls kept", keeps.as_ref().map_or(0, Vec::len), CALLS_KEPT_MAX)])
             .map_err(|error| error.hint("Name each call once, and all in one request."))?;
         let key = NodeKey::of_worker(worker.as_u128(), &principal);
-        let desk = self.desk(principal, worker);
-        self.note_progress(&key, desk.as_deref(), progress);
+        let session = self.worker_session(principal, worker);
+        self.note_progress(&key, session.as_deref(), progress);
         // Older nodes can't read it in a command.
         let is_known = || self.consensus.inspect(|ledger| ledger.node_without(CALLS_WRITE).is_none());
         let ends = ends.into_iter().map(|end| {
@@ -118,11 +123,11 @@ impl Dispatch {
         });
         let ends: Vec<CallEnded> = ends.collect();
         let recording = async {
-            match desk {
+            match session {
                 _ if ends.is_empty() && keeps.is_none() => Ok(true),
                 // The worker has given up the node where it was open, even if that is this one and well.
-                Some(desk) if keeps.is_none() => Ok(desk.report(ends).await),
-                _ => self.leave_behind(attempt, &key, ends, keeps).await.map(|()| true),
+                Some(session) if keeps.is_none() => Ok(session.report(ends).await),
+                _ => self.release_former_session(attempt, &key, ends, keeps).await.map(|()| true),
             }
         };
         match timeout(ANSWER_MAX, recording).await {
@@ -140,8 +145,8 @@ impl Dispatch {
     /// One that is gone is gone.
     pub(super) async fn close_worker(&self, principal: Principal, worker: RequestId) -> Answer {
         let attempt = "close a worker";
-        if let Some(desk) = self.desk(principal, worker)
-            && timeout(ANSWER_MAX, desk.close()).await.is_err()
+        if let Some(session) = self.worker_session(principal, worker)
+            && timeout(ANSWER_MAX, session.close()).await.is_err()
         {
             return Err(ErrorBody::new(ErrorCode::Overloaded, format!("{attempt}: calls of it still run"))
                 .retry_after_ms(RETRY_AFTER_MS)
@@ -200,16 +205,17 @@ impl Dispatch {
         }
     }
 
-    fn desk(&self, principal: Principal, worker: RequestId) -> Option<Arc<Desk>> {
+    fn worker_session(&self, principal: Principal, worker: RequestId) -> Option<Arc<WorkerSession>> {
         self.workers.find(worker.as_u128(), &principal.0)
     }
 
     /// Ignores calls that this worker does not have. Its desk may know a call before this replica does.
-    fn note_progress(&self, worker: &NodeKey, desk: Option<&Desk>, said: Vec<CallProgress>) {
+    fn note_progress(&self, worker: &NodeKey, session: Option<&WorkerSession>, said: Vec<CallProgress>) {
         let has = |call: &CallProgress| {
             let fence = Fence(call.fence);
             let held = |ledger: &Ledger| ledger.node_by_key(worker)?.held().get(&fence).copied();
-            desk.is_some_and(|desk| desk.has(call.job, fence)) || self.consensus.inspect(held) == Some(call.job)
+            session.is_some_and(|session| session.has(call.job, fence))
+                || self.consensus.inspect(held) == Some(call.job)
         };
         for CallProgress { job, fence, progress } in said.into_iter().filter(has) {
             let quorla_client::Progress { permille, message } = progress;
@@ -233,8 +239,8 @@ fn gone(attempt: &str) -> ErrorBody {
 fn shown(page: Page) -> WorkPage {
     let Page { orders, next, lease_left, closing } = page;
     let orders = orders.into_iter().map(|order| match order {
-        DeskOrder::Run(start) => WorkOrder::Run(Box::new(called(*start))),
-        DeskOrder::Stop { fence, grace } => WorkOrder::Stop { fence: fence.0, grace_ms: grace.0 },
+        SessionOrder::Run(start) => WorkOrder::Run(Box::new(called(*start))),
+        SessionOrder::Stop { fence, grace } => WorkOrder::Stop { fence: fence.0, grace_ms: grace.0 },
     });
     WorkPage { orders: orders.collect(), next, lease_ms: lease_left.0, closing }
 }

@@ -10,7 +10,7 @@ use std::{
 use quorla_actors::{
     output::{Recorder, Stream as Channel},
     process::mask::Mask,
-    workers::Desk,
+    workers::WorkerSession,
 };
 use quorla_client::{
     CallWrite, ErrorBody, Reply, WriteOutput,
@@ -58,19 +58,19 @@ impl Dispatch {
         let longest = writes.iter().map(|write| write.bytes.len()).max().unwrap_or(0);
         let bounds = [("number of calls", writes.len(), most), ("number of bytes", longest, WRITE_BYTES_MAX)];
         bounded(attempt, &bounds).map_err(|error| error.hint("Send them in several requests."))?;
-        let desk = self.desk(caller.principal, worker).ok_or_else(|| gone(attempt))?;
+        let session = self.worker_session(caller.principal, worker).ok_or_else(|| gone(attempt))?;
         for write in writes {
             let CallWrite { job, fence, from, bytes, restarts, ends } = write;
             let fence = Fence(fence);
             if !self.streams.has(fence) {
-                if !desk.has(job, fence) {
+                if !session.has(job, fence) {
                     continue;
                 }
                 self.streams.begin(
                     fence,
                     self.output.begin(job, fence),
                     caller.peer.mask().cloned(),
-                    Arc::clone(&desk),
+                    Arc::clone(&session),
                 );
             }
             self.streams.take(fence, from, bytes.into_bytes(), restarts).await;
@@ -103,7 +103,7 @@ impl Streams {
     }
 
     /// Records what comes until nothing follows, or the worker is gone.
-    fn begin(self: &Arc<Self>, fence: Fence, mut recorder: Recorder, mask: Option<Mask>, desk: Arc<Desk>) {
+    fn begin(self: &Arc<Self>, fence: Fence, mut recorder: Recorder, mask: Option<Mask>, session: Arc<WorkerSession>) {
         let (sender, mut pieces) = mpsc::channel(PIECES_MAX);
         let (known, forgotten) = oneshot::channel();
         self.lock().insert(fence, Stream { written: 0, pieces: Some(sender), is_reported: false, _known: known });
@@ -119,7 +119,7 @@ impl Streams {
             };
             tokio::select! {
                 () = recording => {},
-                () = desk.gone() => drop(streams.lock().remove(&fence)),
+                () = session.gone() => drop(streams.lock().remove(&fence)),
             }
         });
     }

@@ -15,7 +15,7 @@ const PAGE_ORDERS_MAX: usize = 160;
 
 /// One thing that a worker is to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DeskOrder {
+pub enum SessionOrder {
     /// Run this call.
     Run(Box<Start>),
     /// End this one.
@@ -29,31 +29,31 @@ pub enum DeskOrder {
 
 /// See the module.
 #[derive(Debug, Default)]
-pub(super) struct Tray {
-    orders: BTreeMap<u64, DeskOrder>,
+pub(super) struct Outbox {
+    orders: BTreeMap<u64, SessionOrder>,
     /// The number of the newest order.
     last: u64,
     /// The newest order that an answer had.
-    given: u64,
+    sent: u64,
     /// The worker has all up to this one.
-    heard: u64,
+    acknowledged: u64,
 }
 
-impl Tray {
+impl Outbox {
     /// Has a call run.
     pub(super) fn run(&mut self, start: Box<Start>) {
-        self.put(DeskOrder::Run(start));
+        self.put(SessionOrder::Run(start));
     }
 
     /// Has a call stopped; a later word takes the place of an earlier one. Whether there is anything to stop: a call
     /// that no answer had is taken back.
     pub(super) fn stop(&mut self, fence: Fence, grace: Millis) -> bool {
-        if self.orders.range(self.given + 1..).any(|(_, order)| order.runs(fence)) {
+        if self.orders.range(self.sent + 1..).any(|(_, order)| order.runs(fence)) {
             self.forget(fence);
             return false;
         }
         self.orders.retain(|_, order| order.runs(fence) || order.fence() != fence);
-        self.put(DeskOrder::Stop { fence, grace });
+        self.put(SessionOrder::Stop { fence, grace });
         true
     }
 
@@ -68,22 +68,22 @@ impl Tray {
     }
 
     /// The worker has all orders up to that one. Gives those of which that was not known.
-    pub(super) fn heard(&mut self, upto: u64) -> Vec<DeskOrder> {
-        let upto = upto.min(self.given);
-        self.heard = self.heard.max(upto);
-        let mut heard = Vec::new();
+    pub(super) fn acknowledge(&mut self, upto: u64) -> Vec<SessionOrder> {
+        let upto = upto.min(self.sent);
+        self.acknowledged = self.acknowledged.max(upto);
+        let mut acknowledged = Vec::new();
         while let Some(order) = self.orders.first_entry().filter(|order| *order.key() <= upto) {
-            heard.push(order.remove());
+            acknowledged.push(order.remove());
         }
-        heard
+        acknowledged
     }
 
     /// The oldest orders that the worker is not known to have, and what it says once they came.
-    pub(super) fn page(&mut self) -> (Vec<DeskOrder>, u64) {
+    pub(super) fn page(&mut self) -> (Vec<SessionOrder>, u64) {
         let page = || self.orders.iter().take(PAGE_ORDERS_MAX);
         let (orders, next) = (page().map(|(_, order)| order.clone()).collect(), page().next_back());
-        let next = next.map_or(self.heard, |(number, _)| *number);
-        self.given = self.given.max(next);
+        let next = next.map_or(self.acknowledged, |(number, _)| *number);
+        self.sent = self.sent.max(next);
         (orders, next)
     }
 
@@ -94,7 +94,7 @@ impl Tray {
 
     /// Bytes of the inputs that the worker is not known to have.
     pub(super) fn input_bytes(&self) -> usize {
-        self.orders.values().map(DeskOrder::input_bytes).sum()
+        self.orders.values().map(SessionOrder::input_bytes).sum()
     }
 
     /// Whether there is nothing to tell.
@@ -102,13 +102,13 @@ impl Tray {
         self.orders.is_empty()
     }
 
-    fn put(&mut self, order: DeskOrder) {
+    fn put(&mut self, order: SessionOrder) {
         self.last += 1;
         self.orders.insert(self.last, order);
     }
 }
 
-impl DeskOrder {
+impl SessionOrder {
     fn fence(&self) -> Fence {
         match self {
             Self::Run(start) => start.order.fence,
@@ -161,70 +161,70 @@ mod tests {
         Box::new(Start { order, number: 1, deadline: None, work })
     }
 
-    fn tray(calls: &[u64]) -> Tray {
-        let mut tray = Tray::default();
-        calls.iter().for_each(|fence| tray.run(start(*fence)));
-        tray
+    fn outbox(calls: &[u64]) -> Outbox {
+        let mut outbox = Outbox::default();
+        calls.iter().for_each(|fence| outbox.run(start(*fence)));
+        outbox
     }
 
     /// A page in short: `run 1`, `stop 1 in 0`, then `next`.
-    fn page(tray: &mut Tray) -> (Vec<String>, u64) {
-        let (orders, next) = tray.page();
-        let short = |order: DeskOrder| match order {
-            DeskOrder::Run(start) => format!("run {}", start.order.fence.0),
-            DeskOrder::Stop { fence, grace } => format!("stop {} in {}", fence.0, grace.0),
+    fn page(outbox: &mut Outbox) -> (Vec<String>, u64) {
+        let (orders, next) = outbox.page();
+        let short = |order: SessionOrder| match order {
+            SessionOrder::Run(start) => format!("run {}", start.order.fence.0),
+            SessionOrder::Stop { fence, grace } => format!("stop {} in {}", fence.0, grace.0),
         };
         (orders.into_iter().map(short).collect(), next)
     }
 
-    fn said(orders: &[&str], next: u64) -> (Vec<String>, u64) {
+    fn expected(orders: &[&str], next: u64) -> (Vec<String>, u64) {
         (orders.iter().map(|order| (*order).to_owned()).collect(), next)
     }
 
     #[test]
     fn orders_are_given_until_the_worker_has_them() {
-        let mut tray = tray(&[1, 2]);
-        assert_eq!(page(&mut tray), said(&["run 1", "run 2"], 2));
-        assert_eq!(page(&mut tray), said(&["run 1", "run 2"], 2), "the answer was lost");
-        assert_eq!(tray.input_bytes(), 6, "so they are kept");
-        tray.run(start(3));
-        assert_eq!(tray.heard(9).len(), 2, "it can't have what no answer had");
-        assert_eq!(page(&mut tray), said(&["run 3"], 3));
-        tray.heard(3);
-        assert_eq!(page(&mut tray), said(&[], 3));
-        assert_eq!((tray.is_empty(), tray.input_bytes()), (true, 0));
+        let mut outbox = outbox(&[1, 2]);
+        assert_eq!(page(&mut outbox), expected(&["run 1", "run 2"], 2));
+        assert_eq!(page(&mut outbox), expected(&["run 1", "run 2"], 2), "the answer was lost");
+        assert_eq!(outbox.input_bytes(), 6, "so they are kept");
+        outbox.run(start(3));
+        assert_eq!(outbox.acknowledge(9).len(), 2, "it can't have what no answer had");
+        assert_eq!(page(&mut outbox), expected(&["run 3"], 3));
+        outbox.acknowledge(3);
+        assert_eq!(page(&mut outbox), expected(&[], 3));
+        assert_eq!((outbox.is_empty(), outbox.input_bytes()), (true, 0));
     }
 
     #[test]
     fn a_call_that_no_answer_had_is_taken_back_and_any_other_is_stopped() {
-        let mut tray = tray(&[1]);
-        tray.page();
-        tray.run(start(2));
-        assert!(!tray.stop(Fence(2), Millis(7)));
-        assert!(tray.stop(Fence(1), Millis(7)));
-        assert_eq!(page(&mut tray), said(&["run 1", "stop 1 in 7"], 3), "the start may have got lost");
-        assert!(tray.stop(Fence(1), Millis(0)));
-        assert_eq!(page(&mut tray), said(&["run 1", "stop 1 in 0"], 4), "the later word counts");
+        let mut outbox = outbox(&[1]);
+        outbox.page();
+        outbox.run(start(2));
+        assert!(!outbox.stop(Fence(2), Millis(7)));
+        assert!(outbox.stop(Fence(1), Millis(7)));
+        assert_eq!(page(&mut outbox), expected(&["run 1", "stop 1 in 7"], 3), "the start may have got lost");
+        assert!(outbox.stop(Fence(1), Millis(0)));
+        assert_eq!(page(&mut outbox), expected(&["run 1", "stop 1 in 0"], 4), "the later word counts");
         let stopped: Vec<Fence> =
-            tray.heard(4).iter().filter(|order| !order.runs(Fence(1))).map(DeskOrder::fence).collect();
+            outbox.acknowledge(4).iter().filter(|order| !order.runs(Fence(1))).map(SessionOrder::fence).collect();
         assert_eq!(stopped, [Fence(1)]);
     }
 
     #[test]
     fn nothing_more_is_said_of_a_call_that_ended() {
-        let mut tray = tray(&[1, 2]);
-        tray.page();
-        tray.stop(Fence(1), Millis(7));
-        tray.forget(Fence(1));
-        assert_eq!(page(&mut tray), said(&["run 2"], 2));
+        let mut outbox = outbox(&[1, 2]);
+        outbox.page();
+        outbox.stop(Fence(1), Millis(7));
+        outbox.forget(Fence(1));
+        assert_eq!(page(&mut outbox), expected(&["run 2"], 2));
     }
 
     #[test]
     fn pages_are_bounded() {
-        let mut tray = Tray::default();
-        (0..200).for_each(|fence| tray.run(start(fence)));
-        assert_eq!(tray.page().0.len(), PAGE_ORDERS_MAX);
-        tray.heard(160);
-        assert_eq!(tray.page().0.len(), 40);
+        let mut outbox = Outbox::default();
+        (0..200).for_each(|fence| outbox.run(start(fence)));
+        assert_eq!(outbox.page().0.len(), PAGE_ORDERS_MAX);
+        outbox.acknowledge(160);
+        assert_eq!(outbox.page().0.len(), 40);
     }
 }

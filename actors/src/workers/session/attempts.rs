@@ -11,7 +11,7 @@ use quorla_ledger::{
 };
 use tokio::sync::oneshot;
 
-use super::{Desk, calls::Ended};
+use super::{WorkerSession, calls::Ended};
 use crate::{
     holdings::KillHow,
     kind::{Attempt, Killer, Kind},
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The kind of a worker's agent.
-struct Attempts(Arc<Desk>);
+struct Attempts(Arc<WorkerSession>);
 
 /// One call.
 struct Call {
@@ -30,11 +30,11 @@ struct Call {
 /// Where a call is.
 #[derive(Clone)]
 struct CallAt {
-    desk: Arc<Desk>,
+    session: Arc<WorkerSession>,
     fence: Fence,
 }
 
-impl Desk {
+impl WorkerSession {
     /// What its agent runs attempts by.
     pub(crate) fn kind(self: Arc<Self>) -> Arc<dyn Kind> {
         Arc::new(Attempts(self))
@@ -47,13 +47,13 @@ impl Kind for Attempts {
     }
 
     fn asks_later_for(&self, fence: Fence) -> bool {
-        self.0.state().calls.is_left(fence)
+        self.0.state().calls.is_deferred(fence)
     }
 
     fn start(&self, start: Box<Start>, _: &str) -> Box<dyn Attempt> {
-        let at = CallAt { desk: Arc::clone(&self.0), fence: start.order.fence };
+        let at = CallAt { session: Arc::clone(&self.0), fence: start.order.fence };
         let ended = self.0.state().calls.run(start);
-        self.0.bell.notify_waiters();
+        self.0.changed.notify_waiters();
         Box::new(Call { at, ended })
     }
 
@@ -62,7 +62,7 @@ impl Kind for Attempts {
     }
 
     fn lease_until(&self, boot_time: Millis) {
-        self.0.lend_until(boot_time);
+        self.0.extend_lease(boot_time);
     }
 
     fn running(&self) -> usize {
@@ -96,11 +96,11 @@ impl Attempt for Call {
 
 impl Killer for CallAt {
     fn kill(&self, how: KillHow) {
-        self.desk.state().calls.stop(self.fence, how);
-        self.desk.bell.notify_waiters();
+        self.session.state().calls.stop(self.fence, how);
+        self.session.changed.notify_waiters();
     }
 
     fn is_alive(&self) -> bool {
-        self.desk.state().calls.has(self.fence)
+        self.session.state().calls.has(self.fence)
     }
 }

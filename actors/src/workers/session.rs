@@ -25,22 +25,22 @@ use tokio::{
 use crate::{agent::AgentMessage, replica::Replica};
 
 use calls::Calls;
-use loan::Loan;
-use standing::Standing;
-pub use tray::DeskOrder;
+use lease::WorkerLease;
+pub use outbox::SessionOrder;
+use status::Status;
 
 mod attempts;
 mod backlog;
 mod calls;
-mod loan;
-mod standing;
-mod tray;
+mod lease;
+mod outbox;
+mod status;
 
 /// What a worker is told.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
     /// What there is to do, in its order; at most 160 orders and 1 MiB of input, the rest follows.
-    pub orders: Vec<DeskOrder>,
+    pub orders: Vec<SessionOrder>,
     /// What the next question follows on.
     pub next: u64,
     /// So long from its question the worker may go on with what it has.
@@ -63,41 +63,41 @@ pub struct CallEnded {
 }
 
 /// See the module.
-pub struct Desk {
+pub struct WorkerSession {
     replica: Arc<dyn Replica>,
     state: Mutex<State>,
     /// Rings for the question that waits.
-    bell: Notify,
-    standing: watch::Sender<Standing>,
+    changed: Notify,
+    status: watch::Sender<Status>,
     agent: OnceLock<ActorRef<AgentMessage>>,
 }
 
 struct State {
     calls: Calls,
-    loan: Loan,
+    lease: WorkerLease,
     /// How often the worker asked. Only its newest question counts.
-    questions: u64,
+    polls: u64,
     is_closing: bool,
     /// Whether an answer said so.
-    told_closing: bool,
+    sent_closing: bool,
     /// Whether nobody is answered any more.
     is_shut: bool,
 }
 
 /// A worker's question for work.
-struct Question {
+struct Poll {
     number: u64,
     after: u64,
-    asked_at: Millis,
+    polled_at: Millis,
 }
 
-impl Desk {
+impl WorkerSession {
     /// The desk of a worker that must ask until then.
     pub(crate) fn new(replica: Arc<dyn Replica>, expected_by: Millis) -> Self {
-        let (calls, loan) = (Calls::default(), Loan::expected_by(expected_by));
-        let state = State { calls, loan, questions: 0, is_closing: false, told_closing: false, is_shut: false };
-        let (bell, standing) = (Notify::new(), watch::Sender::new(Standing::Opening));
-        Self { replica, state: Mutex::new(state), bell, standing, agent: OnceLock::new() }
+        let (calls, lease) = (Calls::default(), WorkerLease::expected_by(expected_by));
+        let state = State { calls, lease, polls: 0, is_closing: false, sent_closing: false, is_shut: false };
+        let (changed, status) = (Notify::new(), watch::Sender::new(Status::Opening));
+        Self { replica, state: Mutex::new(state), changed, status, agent: OnceLock::new() }
     }
 
     /// What there is to do after the orders up to `after`, which came. Waits while there is nothing, until that time at
@@ -106,15 +106,15 @@ impl Desk {
     ///
     /// A newer question takes the place of an older one, which is answered without orders.
     pub async fn take(&self, after: u64, until: Instant) -> Option<Page> {
-        let question = self.ask(after);
+        let poll = self.begin_poll(after);
         loop {
             // Made before the look, so that it hears of whatever comes after that.
-            let ring = self.bell.notified();
-            match self.look(&question, until) {
+            let changed = self.changed.notified();
+            match self.try_answer(&poll, until) {
                 ControlFlow::Break(answer) => return answer,
                 ControlFlow::Continue(at) => {
                     // Whether it rang or the time has come, the next look tells.
-                    let _ = timeout_at(at, ring).await;
+                    let _ = timeout_at(at, changed).await;
                 }
             }
         }
@@ -132,16 +132,16 @@ impl Desk {
 
     /// Resolves when the worker is gone.
     pub async fn gone(&self) {
-        let mut standing = self.standing.subscribe();
+        let mut status = self.status.subscribe();
         // The sender is this desk's.
-        let _ = standing.wait_for(Standing::is_gone).await;
+        let _ = status.wait_for(Status::is_gone).await;
     }
 
     /// Takes in how calls ended; returns once the ledger has that. Of a call that is not the worker's any more, it
     /// wants nothing. False where this node can't have all of it recorded any more: the ledger may take it from another.
     pub async fn report(&self, ends: Vec<CallEnded>) -> bool {
         let mut are_recorded = true;
-        for recorded in self.hand_in(ends) {
+        for recorded in self.end_calls(ends) {
             are_recorded &= recorded.await.is_ok();
         }
         are_recorded
@@ -150,10 +150,10 @@ impl Desk {
     /// The worker says good-bye: it gets nothing new, and what it has may end. Returns once the ledger has forgotten
     /// it.
     pub async fn close(&self) {
-        self.standing.send_if_modified(|standing| {
-            let stays = !standing.is_gone();
+        self.status.send_if_modified(|status| {
+            let stays = !status.is_gone();
             if stays {
-                *standing = Standing::Leaving;
+                *status = Status::Leaving;
             }
             stays
         });
@@ -161,45 +161,45 @@ impl Desk {
         self.gone().await;
     }
 
-    fn ask(&self, after: u64) -> Question {
-        let asked_at = self.replica.boot_time();
-        let (number, begun, left) = {
+    fn begin_poll(&self, after: u64) -> Poll {
+        let polled_at = self.replica.boot_time();
+        let (number, begun, deferred) = {
             let mut state = self.state();
-            let begun = state.calls.heard(after);
-            state.questions += 1;
-            (state.questions, begun, state.calls.next_left())
+            let begun = state.calls.acknowledge(after);
+            state.polls += 1;
+            (state.polls, begun, state.calls.next_deferred())
         };
         // An agent that is gone takes the desk along.
         if let Some(agent) = self.agent().filter(|_| !begun.is_empty()) {
             drop(agent.cast(AgentMessage::Started(begun)));
         }
-        if let Some(agent) = self.agent().filter(|_| !left.is_empty()) {
-            drop(agent.cast(AgentMessage::Fetch(left)));
+        if let Some(agent) = self.agent().filter(|_| !deferred.is_empty()) {
+            drop(agent.cast(AgentMessage::Fetch(deferred)));
         }
-        self.bell.notify_waiters();
-        Question { number, after, asked_at }
+        self.changed.notify_waiters();
+        Poll { number, after, polled_at }
     }
 
     /// The answer to a question, or when to look again.
-    fn look(&self, question: &Question, until: Instant) -> ControlFlow<Option<Page>, Instant> {
+    fn try_answer(&self, poll: &Poll, until: Instant) -> ControlFlow<Option<Page>, Instant> {
         let (now, instant) = (self.replica.boot_time(), Instant::now());
         let mut state = self.state();
         // R16: what a silent worker had runs elsewhere, or will soon. It is not told to go on.
-        if state.is_shut || state.loan.is_over(now) {
+        if state.is_shut || state.lease.is_expired(now) {
             return ControlFlow::Break(None);
         }
-        let due_at = state.loan.due_at();
-        if state.has_news_for(question) || until <= instant || due_at.is_some_and(|due_at| due_at <= now) {
-            return ControlFlow::Break(Some(state.answer(question, now)));
+        let due_at = state.lease.due_at();
+        if state.has_news_for(poll) || until <= instant || due_at.is_some_and(|due_at| due_at <= now) {
+            return ControlFlow::Break(Some(state.answer(poll, now)));
         }
         let due = due_at.map(|due_at| instant + Duration::from_millis(due_at.since(now).0));
         ControlFlow::Continue(due.map_or(until, |due| due.min(until)))
     }
 
-    fn hand_in(&self, ends: Vec<CallEnded>) -> Vec<oneshot::Receiver<()>> {
+    fn end_calls(&self, ends: Vec<CallEnded>) -> Vec<oneshot::Receiver<()>> {
         let mut state = self.state();
-        let handed_in = ends.into_iter().map(|ended| state.calls.end(ended.fence, (ended.end, ended.tails)));
-        handed_in.flatten().collect()
+        let recorded = ends.into_iter().map(|ended| state.calls.end(ended.fence, (ended.end, ended.tails)));
+        recorded.flatten().collect()
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -208,24 +208,24 @@ impl Desk {
 }
 
 impl State {
-    fn has_news_for(&self, question: &Question) -> bool {
-        question.number != self.questions || self.calls.has_orders() || self.is_closing != self.told_closing
+    fn has_news_for(&self, poll: &Poll) -> bool {
+        poll.number != self.polls || self.calls.has_orders() || self.is_closing != self.sent_closing
     }
 
-    fn answer(&mut self, question: &Question, now: Millis) -> Page {
+    fn answer(&mut self, poll: &Poll, now: Millis) -> Page {
         let closing = self.is_closing;
-        if question.number != self.questions {
-            let lease_left = self.loan.mention(question.asked_at);
-            return Page { orders: Vec::new(), next: question.after, lease_left, closing };
+        if poll.number != self.polls {
+            let lease_left = self.lease.grant_to_superseded(poll.polled_at);
+            return Page { orders: Vec::new(), next: poll.after, lease_left, closing };
         }
-        self.told_closing = closing;
-        let (lease_left, (orders, next)) = (self.loan.tell(question.asked_at, now), self.calls.page());
+        self.sent_closing = closing;
+        let (lease_left, (orders, next)) = (self.lease.grant(poll.polled_at, now), self.calls.page());
         Page { orders, next, lease_left, closing }
     }
 }
 
-impl fmt::Debug for Desk {
+impl fmt::Debug for WorkerSession {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Desk").field("standing", &*self.standing.borrow()).finish_non_exhaustive()
+        out.debug_struct("Desk").field("standing", &*self.status.borrow()).finish_non_exhaustive()
     }
 }

@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use super::{
     backlog::Backlog,
-    tray::{DeskOrder, Tray},
+    outbox::{Outbox, SessionOrder},
 };
 use crate::{holdings::KillHow, messages::Start};
 
@@ -25,7 +25,7 @@ pub(super) type Ended = (AttemptEnd, Tails);
 /// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Calls {
-    tray: Tray,
+    outbox: Outbox,
     backlog: Backlog,
     open: BTreeMap<Fence, Call>,
     /// Ends that the ledger is not known to have, with whoever waits for that.
@@ -48,16 +48,16 @@ impl Calls {
     /// Whether a call comes in with its input. One for which there is no room is left, and comes later.
     pub(super) fn admits(&mut self, start: &Start) -> bool {
         let Start { order, work, .. } = start;
-        self.has(order.fence) || self.backlog.admits(order.fence, work.stdin.len(), self.tray.input_bytes())
+        self.has(order.fence) || self.backlog.admits(order.fence, work.stdin.len(), self.outbox.input_bytes())
     }
 
     /// Calls that were left, and for which there is room now.
-    pub(super) fn next_left(&mut self) -> Vec<Fence> {
-        self.backlog.next(self.tray.input_bytes())
+    pub(super) fn next_deferred(&mut self) -> Vec<Fence> {
+        self.backlog.next(self.outbox.input_bytes())
     }
 
     /// Whether this call comes once there is room for it.
-    pub(super) fn is_left(&self, fence: Fence) -> bool {
+    pub(super) fn is_deferred(&self, fence: Fence) -> bool {
         self.backlog.has(fence)
     }
 
@@ -66,7 +66,7 @@ impl Calls {
         let (end, ended) = oneshot::channel();
         let (job, grace) = (start.order.job, start.work.kill.grace);
         self.open.insert(start.order.fence, Call { job, end, grace, is_unwanted: false, printed: Tail::default() });
-        self.tray.run(start);
+        self.outbox.run(start);
         ended
     }
 
@@ -75,21 +75,21 @@ impl Calls {
         let Some(call) = self.open.get_mut(&fence) else { return };
         call.is_unwanted |= how == KillHow::Now;
         let grace = if how == KillHow::WithGrace && !call.is_unwanted { call.grace } else { Millis(0) };
-        if !self.tray.stop(fence, grace) {
+        if !self.outbox.stop(fence, grace) {
             self.open.remove(&fence);
         }
     }
 
     /// The worker has all orders up to that one. Gives the calls that have begun with that, of queues with a rate.
-    pub(super) fn heard(&mut self, upto: u64) -> Vec<Fence> {
+    pub(super) fn acknowledge(&mut self, upto: u64) -> Vec<Fence> {
         let mut begun = Vec::new();
-        for order in self.tray.heard(upto) {
+        for order in self.outbox.acknowledge(upto) {
             match order {
-                DeskOrder::Run(start) => begun.extend(start.work.is_rated.then_some(start.order.fence)),
-                DeskOrder::Stop { fence, .. } if self.open.get(&fence).is_some_and(|call| call.is_unwanted) => {
+                SessionOrder::Run(start) => begun.extend(start.work.is_rated.then_some(start.order.fence)),
+                SessionOrder::Stop { fence, .. } if self.open.get(&fence).is_some_and(|call| call.is_unwanted) => {
                     self.open.remove(&fence);
                 }
-                DeskOrder::Stop { .. } => {}
+                SessionOrder::Stop { .. } => {}
             }
         }
         begun
@@ -106,7 +106,7 @@ impl Calls {
     /// nobody here will know any more; nothing for a call that is not, or no more, the worker's.
     pub(super) fn end(&mut self, fence: Fence, (end, mut tails): Ended) -> Option<oneshot::Receiver<()>> {
         if let Some(call) = self.open.remove(&fence) {
-            self.tray.forget(fence);
+            self.outbox.forget(fence);
             self.unrecorded.insert(fence, Vec::new());
             if call.printed != Tail::default() {
                 *tails.printed(&end.exit) = call.printed;
@@ -115,10 +115,10 @@ impl Calls {
             let _ = call.end.send((end, tails));
         }
         let waiting = self.unrecorded.get_mut(&fence)?;
-        let (recorded, told) = oneshot::channel();
+        let (recorded, receiver) = oneshot::channel();
         waiting.retain(|waiting| !waiting.is_closed());
         waiting.push(recorded);
-        Some(told)
+        Some(receiver)
     }
 
     /// The ledger has the end of a call.
@@ -131,7 +131,7 @@ impl Calls {
 
     /// The worker has none of them any more.
     pub(super) fn give_up(&mut self) {
-        self.tray.clear();
+        self.outbox.clear();
         self.backlog.clear();
         self.open.clear();
     }
@@ -142,13 +142,13 @@ impl Calls {
     }
 
     /// What the worker is to be told, and what it says once that came.
-    pub(super) fn page(&mut self) -> (Vec<DeskOrder>, u64) {
-        self.tray.page()
+    pub(super) fn page(&mut self) -> (Vec<SessionOrder>, u64) {
+        self.outbox.page()
     }
 
     /// Whether there is something to tell the worker.
     pub(super) fn has_orders(&self) -> bool {
-        !self.tray.is_empty()
+        !self.outbox.is_empty()
     }
 
     /// Whether the worker may have this call, or get it.
@@ -163,7 +163,7 @@ impl Calls {
 
     /// Whether the worker has said that it has this call.
     pub(super) fn has_begun(&self, fence: Fence) -> bool {
-        self.has(fence) && !self.tray.has_to_run(fence)
+        self.has(fence) && !self.outbox.has_to_run(fence)
     }
 
     /// Whether it has none, and gets none that was left.

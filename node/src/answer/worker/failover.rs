@@ -24,7 +24,7 @@ use crate::{answer::Dispatch, version};
 impl Dispatch {
     /// Ends what can be ended at a worker's former place: the calls whose ends it brings, and all others but those that it
     /// keeps, where it says which. Returns once the ledger has that, or wants to hear no more of it.
-    pub(super) async fn leave_behind(
+    pub(super) async fn release_former_session(
         &self,
         attempt: &str,
         worker: &NodeKey,

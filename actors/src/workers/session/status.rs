@@ -5,12 +5,12 @@ use std::time::Duration;
 use quorla_ledger::{reply::Refusal, units::Millis};
 use ractor::ActorRef;
 
-use super::Desk;
+use super::WorkerSession;
 use crate::{agent::AgentMessage, workers::OpenError};
 
 /// See the module.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum Status {
     /// Its agent has no epoch yet.
     Opening,
     /// It works.
@@ -21,50 +21,50 @@ pub(super) enum Standing {
     Gone(Option<Refusal>),
 }
 
-impl Standing {
+impl Status {
     pub(super) const fn is_gone(&self) -> bool {
         matches!(self, Self::Gone(_))
     }
 }
 
-impl Desk {
+impl WorkerSession {
     /// Resolves when the worker has its epoch, or gets none.
     pub(crate) async fn opened(&self) -> Result<(), OpenError> {
-        let mut standing = self.standing.subscribe();
-        let seen = standing.wait_for(|standing| *standing != Standing::Opening).await.map(|standing| standing.clone());
+        let mut status = self.status.subscribe();
+        let seen = status.wait_for(|status| *status != Status::Opening).await.map(|status| status.clone());
         match seen {
-            Ok(Standing::Gone(Some(refusal))) => Err(OpenError::Refused(refusal)),
-            Ok(Standing::Gone(None)) | Err(_) => Err(OpenError::NoAnswer),
+            Ok(Status::Gone(Some(refusal))) => Err(OpenError::Refused(refusal)),
+            Ok(Status::Gone(None)) | Err(_) => Err(OpenError::NoAnswer),
             Ok(_) => Ok(()),
         }
     }
 
     /// Whether it has an epoch.
     pub(crate) fn is_open(&self) -> bool {
-        matches!(*self.standing.borrow(), Standing::Open | Standing::Leaving)
+        matches!(*self.status.borrow(), Status::Open | Status::Leaving)
     }
 
     /// The worker is there, though it can't ask for work yet; it must have by then.
-    pub(crate) fn await_until(&self, at: Millis) {
+    pub(crate) fn keep_alive_until(&self, at: Millis) {
         let now = self.replica.boot_time();
-        self.state().loan.await_until(at, now);
+        self.state().lease.keep_alive_until(at, now);
     }
 
     /// The agent's lease goes on until then. With the first one it has its epoch.
-    pub(super) fn lend_until(&self, until: Millis) {
-        self.state().loan.extend(until);
-        self.standing.send_if_modified(|standing| {
-            let is_first = *standing == Standing::Opening;
+    pub(super) fn extend_lease(&self, until: Millis) {
+        self.state().lease.extend(until);
+        self.status.send_if_modified(|status| {
+            let is_first = *status == Status::Opening;
             if is_first {
-                *standing = Standing::Open;
+                *status = Status::Open;
             }
             is_first
         });
-        self.bell.notify_waiters();
+        self.changed.notify_waiters();
     }
 
     /// Seats its agent.
-    pub(crate) fn seat(&self, agent: ActorRef<AgentMessage>) {
+    pub(crate) fn set_agent(&self, agent: ActorRef<AgentMessage>) {
         self.agent.set(agent).expect("a desk has one agent");
     }
 
@@ -75,34 +75,34 @@ impl Desk {
 
     /// Resolves when the worker says good-bye, or its agent is gone.
     pub(crate) async fn leaves(&self) {
-        let mut standing = self.standing.subscribe();
+        let mut status = self.status.subscribe();
         // The sender is this desk's.
-        let _ = standing.wait_for(|standing| *standing == Standing::Leaving || standing.is_gone()).await;
+        let _ = status.wait_for(|status| *status == Status::Leaving || status.is_gone()).await;
     }
 
     /// Resolves when the worker has been silent until all that it was told of the lease is over: what it had has
     /// stopped (R16).
-    pub(crate) async fn falls_silent(&self) {
+    pub(crate) async fn expired(&self) {
         loop {
             let now = self.replica.boot_time();
-            let Millis(left) = self.state().loan.left(now);
-            if left == 0 {
+            let Millis(remaining) = self.state().lease.remaining(now);
+            if remaining == 0 {
                 return;
             }
-            tokio::time::sleep(Duration::from_millis(left)).await;
+            tokio::time::sleep(Duration::from_millis(remaining)).await;
         }
     }
 
     /// The worker gets nothing new here, and is told so.
     pub(crate) fn announce_closing(&self) {
         self.state().is_closing = true;
-        self.bell.notify_waiters();
+        self.changed.notify_waiters();
     }
 
     /// Nobody can ask here any more, and what the worker still has it reports at another node.
     pub(crate) fn shut(&self) {
         self.state().is_shut = true;
-        self.bell.notify_waiters();
+        self.changed.notify_waiters();
     }
 
     /// Whether the worker has no calls.
@@ -118,13 +118,13 @@ impl Desk {
             state.calls.give_up();
             state.calls.forget_ends();
         }
-        self.standing.send_if_modified(|standing| {
-            let is_news = !standing.is_gone();
+        self.status.send_if_modified(|status| {
+            let is_news = !status.is_gone();
             if is_news {
-                *standing = Standing::Gone(refusal);
+                *status = Status::Gone(refusal);
             }
             is_news
         });
-        self.bell.notify_waiters();
+        self.changed.notify_waiters();
     }
 }

@@ -17,7 +17,7 @@ const _: () = assert!(Limit::StdinBytes.max() <= INPUTS_BYTES_MAX as u64, "every
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
     /// With the bytes of their inputs.
-    left: BTreeMap<Fence, usize>,
+    deferred: BTreeMap<Fence, usize>,
 }
 
 impl Backlog {
@@ -25,9 +25,9 @@ impl Backlog {
     pub(super) fn admits(&mut self, fence: Fence, input: usize, held: usize) -> bool {
         let fits = held + input <= INPUTS_BYTES_MAX;
         if fits {
-            self.left.remove(&fence);
+            self.deferred.remove(&fence);
         } else {
-            self.left.insert(fence, input);
+            self.deferred.insert(fence, input);
         }
         fits
     }
@@ -35,7 +35,7 @@ impl Backlog {
     /// The calls to ask for now, oldest first: as many as there is room for.
     pub(super) fn next(&mut self, mut held: usize) -> Vec<Fence> {
         let mut next = Vec::new();
-        while let Some(first) = self.left.first_entry().filter(|first| held + first.get() <= INPUTS_BYTES_MAX) {
+        while let Some(first) = self.deferred.first_entry().filter(|first| held + first.get() <= INPUTS_BYTES_MAX) {
             let (fence, input) = first.remove_entry();
             held += input;
             next.push(fence);
@@ -45,17 +45,17 @@ impl Backlog {
 
     /// Whether this one is asked for when there is room.
     pub(super) fn has(&self, fence: Fence) -> bool {
-        self.left.contains_key(&fence)
+        self.deferred.contains_key(&fence)
     }
 
     /// Whether none is left.
     pub(super) fn is_empty(&self) -> bool {
-        self.left.is_empty()
+        self.deferred.is_empty()
     }
 
     /// None is the worker's any more.
     pub(super) fn clear(&mut self) {
-        self.left.clear();
+        self.deferred.clear();
     }
 }
 

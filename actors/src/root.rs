@@ -5,8 +5,8 @@
 //! ├── Membership           loses nothing; a start looks at the group again
 //! ├── Scheduler            leader only; loses the lease table and what was dispatched; a start waits a whole lease
 //! ├── Agent                loses the holdings, whose attempts die with it; a start registers a new epoch
-//! ├── Host                 loses the desks of the workers that are connected here, which open themselves anew
-//! │   └── Agent            one per worker; loses that one's desk, and is not started again
+//! ├── Host                 loses the sessions of this node's workers, which open new ones
+//! │   └── Agent            one per worker; loses that worker's session, and is not started again
 //! └── Sessions             loses the open connections; clients connect again
 //!     └── Session          one per client connection; loses that one
 //! ```

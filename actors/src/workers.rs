@@ -1,12 +1,8 @@
-//! Workers that are connected to this node: programs of users that run functions.
+//! The workers that are connected to this node: users' programs that run functions.
 //!
-//! To the ledger each is a place to work, with an epoch, a lease and attempts of its own; this node speaks for it. Owns
-//! who has a desk here. Refuses to know how workers are reached, and what a call is made of.
-//!
-//! ```text
-//! desk     where a worker asks for work and hands in what came of it
-//! host     the actor that starts an agent for each, and sees it off
-//! ```
+//! The ledger treats each worker like a node, with its own epoch, lease and attempts, and this node acts on its behalf.
+//! This module owns the open sessions: a `WorkerSession` answers a worker's polls and takes its results, and the actor
+//! `Host` runs an agent for each session. It does not know how workers connect, or what a call contains.
 
 use std::{
     collections::BTreeMap,
@@ -29,48 +25,50 @@ pub use session::{CallEnded, Page, SessionOrder, WorkerSession};
 pub(crate) mod host;
 mod session;
 
-/// Workers that are connected to one node at a time.
+/// The most workers that can be connected to one node.
 pub const WORKERS_OPEN_MAX: usize = 256;
-/// Of those, the workers of one owner, so that a single client leaves room for others.
+/// The most workers of one owner on one node, so that a single client leaves room for others.
 pub const WORKERS_OPEN_OF_ONE_MAX: usize = 64;
-/// How long a worker waits for its epoch.
+/// How long opening a session waits for the ledger to give the worker an epoch.
 const OPEN_MAX: Duration = Duration::from_secs(5);
-/// How long a node that stops waits for calls that it told to end.
+/// How long a stopping node waits for calls that it has told to stop.
 const STOP_MAX: Duration = Duration::from_secs(5);
 
-/// What a worker says of itself.
+/// A worker's request to open a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Opening {
-    /// Drawn by the worker, which comes back with another one.
+    /// A random id that the worker chooses. It uses a new one after it has lost its session.
     pub id: u128,
-    /// Who it is, as its connection has shown.
+    /// The client's identity, as authenticated by its connection.
     pub owner: [u8; 32],
-    /// Its name for people, which no other worker and no node has.
+    /// The display name, unique among all workers and nodes.
     pub name: String,
-    /// Calls that it takes at once.
+    /// How many calls it runs at once.
     pub slots: u32,
-    /// What constraints look at, its functions included.
+    /// The labels that constraints match, including one for each function.
     pub labels: BTreeMap<String, String>,
 }
 
-/// Why a worker can't work here.
+/// Why a session could not be opened.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum OpenError {
-    /// The ledger does not take it.
-    #[error("open a worker: the ledger refuses it: {0:?}")]
+    /// The ledger refused to register the worker.
+    #[error("open a worker: the ledger refused it: {0:?}")]
     Refused(Refusal),
-    /// Whether it has been taken is not known; the same id may be used again.
+    /// It is not known whether the worker was registered. It may retry with the same id.
     #[error("open a worker: the ledger did not answer")]
     NoAnswer,
     /// This node is stopping.
     #[error("open a worker: the node is stopping")]
     Closing,
-    /// All places are taken, or all that its owner may have.
-    #[error("open a worker: {WORKERS_OPEN_MAX}, or {WORKERS_OPEN_OF_ONE_MAX} of its owner, are connected to this node")]
+    /// This node has reached its limit of workers, in total or for this owner.
+    #[error(
+        "open a worker: a node takes at most {WORKERS_OPEN_MAX} workers, and {WORKERS_OPEN_OF_ONE_MAX} of one owner"
+    )]
     Exhausted,
 }
 
-/// See the module. Clones share the desks.
+/// The sessions of this node's workers. Clones share them.
 #[derive(Clone)]
 pub struct Workers {
     shared: Arc<Shared>,
@@ -78,8 +76,8 @@ pub struct Workers {
 
 struct Shared {
     replica: Arc<dyn Replica>,
-    /// A worker that says nothing for so long is gone.
-    patience: Millis,
+    /// How long a worker may take from opening its session to its first poll.
+    first_poll_max: Millis,
     registry: Mutex<Registry>,
 }
 
@@ -90,7 +88,7 @@ struct Registry {
     is_closing: bool,
 }
 
-/// A worker, to this node: nobody gets at another one's by its id.
+/// The key of a session. It includes the owner, so that a client can't use another client's worker by its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WorkerId {
     id: u128,
@@ -98,37 +96,37 @@ pub(crate) struct WorkerId {
 }
 
 impl Workers {
-    /// Nobody yet.
-    pub(crate) fn new(replica: Arc<dyn Replica>, patience: Millis) -> Self {
-        Self { shared: Arc::new(Shared { replica, patience, registry: Mutex::default() }) }
+    /// Starts without sessions.
+    pub(crate) fn new(replica: Arc<dyn Replica>, first_poll_max: Millis) -> Self {
+        Self { shared: Arc::new(Shared { replica, first_poll_max, registry: Mutex::default() }) }
     }
 
-    /// Gives a worker its desk, once it has an epoch. The same worker again gets the same one.
+    /// Opens a session, and waits until the worker has an epoch. A repeated request returns the same session.
     ///
     /// # Errors
-    /// When the ledger does not take it or does not answer, and when there is no room for it here.
+    /// When the ledger refuses or does not answer, or when this node is full or stopping.
     pub async fn open(&self, opening: Opening) -> Result<Arc<WorkerSession>, OpenError> {
         let session = self.find_or_create(opening)?;
         let opened = timeout(OPEN_MAX, session.opened()).await;
         opened.unwrap_or(Err(OpenError::NoAnswer)).map(|()| session)
     }
 
-    /// The desk of an open worker.
+    /// The session of this worker, if it is open.
     pub fn find(&self, id: u128, owner: &[u8; 32]) -> Option<Arc<WorkerSession>> {
         let id = WorkerId { id, owner: *owner };
         self.registry().open.get(&id).filter(|session| session.is_open()).cloned()
     }
 
-    /// Takes nobody new, and lets what workers have end for so long; has moved elsewhere what is left then. After that
-    /// they are gone.
+    /// Refuses new workers, and gives running calls `patience` to finish. Then requeues the remaining calls, and ends
+    /// the epochs of all workers.
     pub(crate) async fn rest(&self, patience: Duration) {
         let sessions = self.close();
         sessions.iter().for_each(|session| session.announce_closing());
         join_all(sessions.into_iter().map(|session| drain(session, patience))).await;
     }
 
-    /// Answers nobody from now on. Workers without calls leave the ledger, within that time at most; others go on until
-    /// their lease ends, and report at another node.
+    /// Stops answering polls. Waits up to `patience` for idle workers to be removed from the ledger. Busy workers
+    /// continue until their lease ends, and report their results to another node.
     pub(crate) async fn leave(&self, patience: Duration) {
         let sessions = self.close();
         sessions.iter().for_each(|session| session.shut());
@@ -136,7 +134,7 @@ impl Workers {
         join_all(idle.map(|session| end_epoch(session, patience))).await;
     }
 
-    /// Who starts agents from now on. Whoever was here had its agent from a former one, and is gone.
+    /// Sets the actor that starts agents. Ends all open sessions, because their agents belonged to the previous one.
     pub(crate) fn set_host(&self, host: Option<ActorRef<HostMessage>>) {
         let mut registry = self.registry();
         registry.host = host;
@@ -144,7 +142,7 @@ impl Workers {
         count(&registry);
     }
 
-    /// The agent of a worker is gone.
+    /// Ends and removes the session of a worker whose agent has stopped.
     pub(crate) fn forget(&self, id: &WorkerId) {
         let mut registry = self.registry();
         if let Some(session) = registry.open.remove(id) {
@@ -154,8 +152,8 @@ impl Workers {
     }
 
     fn find_or_create(&self, opening: Opening) -> Result<Arc<WorkerSession>, OpenError> {
-        let Shared { replica, patience, .. } = &*self.shared;
-        let (id, expected_by) = (opening.worker_id(), replica.boot_time().after(*patience));
+        let Shared { replica, first_poll_max, .. } = &*self.shared;
+        let (id, expected_by) = (opening.worker_id(), replica.boot_time().after(*first_poll_max));
         let mut registry = self.registry();
         if let Some(session) = registry.open.get(&id) {
             session.keep_alive_until(expected_by);
@@ -173,7 +171,7 @@ impl Workers {
         Ok(session)
     }
 
-    /// Takes nobody new. Gives those that are here.
+    /// Refuses new workers from now on, and returns the open sessions.
     fn close(&self) -> Vec<Arc<WorkerSession>> {
         let mut registry = self.registry();
         registry.is_closing = true;
@@ -204,7 +202,7 @@ async fn drain(session: Arc<WorkerSession>, patience: Duration) {
     end_epoch(session, STOP_MAX).await;
 }
 
-/// One that does not end in time does with its lease.
+/// If this takes longer than `patience`, the epoch ends when its lease expires.
 async fn end_epoch(session: Arc<WorkerSession>, patience: Duration) {
     if let Some(agent) = session.agent() {
         ending::drain(agent, patience).await;

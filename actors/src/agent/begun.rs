@@ -8,7 +8,7 @@ use crate::{
     replica::inspect,
 };
 
-/// Whether the start of an attempt is reported at once. A worker's desk does it itself, when the worker has the call.
+/// Whether the start of an attempt is reported at once. A worker's session does it itself, when the worker has the call.
 pub(super) fn is_reported(start: &Start, is_worker: bool) -> bool {
     start.work.is_rated && !is_worker
 }

@@ -1,9 +1,9 @@
-//! Host: speaks for the workers that are connected to this node.
+//! Host: the actor that represents this node's workers in the cluster.
 //!
-//! Supervised by Root; supervises one Agent per open worker. A crash loses the desks, and that of an Agent its own one:
-//! their workers open themselves anew, and what they had runs again once its lease is over. No Agent is started again,
-//! for a worker has one epoch. Decides when a worker is seen off: after its good-bye, or when it was silent for its
-//! whole lease (R16).
+//! Root supervises it, and it supervises one Agent per session. A crash of Host ends all sessions, and a crash of an
+//! Agent ends its own. Those workers open new sessions, and their calls run again once the old leases have expired. An
+//! Agent is never restarted, because a session has only one epoch. Host ends that epoch when the worker closes its
+//! session, or lets its lease expire (R16).
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -24,30 +24,30 @@ use crate::{
     tasks::reap,
 };
 
-/// What Host is told.
+/// The messages of Host.
 #[derive(RactorMessage)]
 pub(crate) enum HostMessage {
-    /// A worker has a desk, and needs an agent.
+    /// A new session needs an agent.
     Open { opening: Opening, session: Arc<WorkerSession> },
 }
 
 /// The actor.
 pub(crate) struct Host;
 
-/// What it starts with.
+/// The arguments of Host.
 pub(crate) struct HostArguments {
     pub(crate) workers: Workers,
-    /// Of this node's own agent: those of workers go by the same.
+    /// The settings of this node's own agent, from which those of the workers' agents are derived.
     pub(crate) settings: AgentSettings,
     pub(crate) replica: Arc<dyn Replica>,
     pub(crate) seats: Seats,
 }
 
-/// Its state.
+/// The state of Host.
 pub(crate) struct HostState {
     arguments: HostArguments,
     agents: BTreeMap<ActorId, WorkerId>,
-    /// Each sees one worker off.
+    /// One task per session, which waits for the moment to end its epoch.
     watchers: JoinSet<()>,
 }
 
@@ -90,7 +90,7 @@ impl Actor for Host {
     ) -> Result<(), ActorProcessingErr> {
         let cell = match event {
             SupervisionEvent::ActorFailed(cell, error) => {
-                tracing::error!(%error, "the agent of a worker failed, which opens itself anew");
+                tracing::error!(%error, "the agent of a worker failed; the worker must open a new session");
                 cell
             }
             SupervisionEvent::ActorTerminated(cell, ..) => cell,
@@ -109,7 +109,7 @@ impl Actor for Host {
 }
 
 impl HostArguments {
-    /// What a worker's agent starts with. What the disk of this node has room for is of no matter to the worker.
+    /// The arguments of a worker's agent. A full disk on this node does not keep calls from the worker.
     fn of_worker(&self, opening: Opening, session: &Arc<WorkerSession>) -> AgentArguments {
         let Opening { id, owner, name, slots, labels } = opening;
         let key = NodeKey::of_worker(id, &Principal(owner));
@@ -121,17 +121,17 @@ impl HostArguments {
     }
 }
 
-/// Waits until a worker goes, and has its epoch ended.
+/// Ends the worker's epoch when it has closed its session and finished its calls, or when its lease has expired.
 async fn end_epoch_when_done(session: Arc<WorkerSession>, agent: ActorRef<AgentMessage>) {
     let leaves = async {
         session.leaves().await;
-        // An agent that is gone has nothing left to end.
+        // An error means that the agent has stopped already.
         let _ = agent.call(AgentMessage::Rest, None).await;
     };
     let end: fn(RpcReplyPort<()>) -> AgentMessage = tokio::select! {
         () = leaves => AgentMessage::Drain,
         () = session.expired() => {
-            tracing::debug!("a worker was silent for its whole lease");
+            tracing::debug!("a worker did not poll before its lease expired");
             AgentMessage::Abandon
         }
     };

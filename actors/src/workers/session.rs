@@ -1,8 +1,8 @@
-//! One worker's desk: where it asks for work, and hands in what came of it.
+//! The session of one worker, which long-polls it for orders and reports its results to it.
 //!
-//! Its agent is like that of a node, and runs calls as attempts; Host starts both and sees them off. The desk holds
-//! what lies between the worker's questions, and is gone with its agent: then the worker opens itself anew, as another
-//! one. Upholds R16 towards the worker: it is told of no more time than the agent's lease has.
+//! Each session has an agent like that of a node, which runs calls as attempts. The session keeps the state between
+//! polls, and ends with its agent; the worker then opens a new one under a new id. R16: a reply never grants the worker
+//! more time than the agent's lease has left.
 
 use std::{
     fmt,
@@ -36,16 +36,17 @@ mod lease;
 mod outbox;
 mod status;
 
-/// What a worker is told.
+/// The reply to a poll.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
-    /// What there is to do, in its order; at most 160 orders and 1 MiB of input, the rest follows.
+    /// The unacknowledged orders, oldest first: at most 160, with inputs bounded by the backlog. The rest comes with
+    /// later polls.
     pub orders: Vec<SessionOrder>,
-    /// What the next question follows on.
+    /// The `after` of the next poll, which acknowledges these orders.
     pub next: u64,
-    /// So long from its question the worker may go on with what it has.
+    /// How long the worker may keep running its calls, counted from when it sent the poll.
     pub lease_left: Millis,
-    /// Whether anything new comes from another node.
+    /// Whether the session is closing. New calls then require a session on another node.
     pub closing: bool,
 }
 
@@ -56,17 +57,17 @@ pub struct CallEnded {
     pub job: JobId,
     /// The attempt.
     pub fence: Fence,
-    /// How: code 0 with a result, another one with a failure, or given up.
+    /// Exit code 0 for a result, another code for a failure, or given up.
     pub end: AttemptEnd,
     /// The result as standard output, the message of a failure as standard error.
     pub tails: Tails,
 }
 
-/// See the module.
+/// The session of one worker.
 pub struct WorkerSession {
     replica: Arc<dyn Replica>,
     state: Mutex<State>,
-    /// Rings for the question that waits.
+    /// Wakes the polls that are waiting.
     changed: Notify,
     status: watch::Sender<Status>,
     agent: OnceLock<ActorRef<AgentMessage>>,
@@ -75,16 +76,16 @@ pub struct WorkerSession {
 struct State {
     calls: Calls,
     lease: WorkerLease,
-    /// How often the worker asked. Only its newest question counts.
+    /// The number of polls so far. Only the newest poll receives orders.
     polls: u64,
     is_closing: bool,
-    /// Whether an answer said so.
+    /// Whether a reply has told the worker that the session is closing.
     sent_closing: bool,
-    /// Whether nobody is answered any more.
+    /// Whether all polls are refused from now on.
     is_shut: bool,
 }
 
-/// A worker's question for work.
+/// One request for orders.
 struct Poll {
     number: u64,
     after: u64,
@@ -92,7 +93,7 @@ struct Poll {
 }
 
 impl WorkerSession {
-    /// The desk of a worker that must ask until then.
+    /// A new session, which expires unless the worker polls before `expected_by`.
     pub(crate) fn new(replica: Arc<dyn Replica>, expected_by: Millis) -> Self {
         let (calls, lease) = (Calls::default(), WorkerLease::expected_by(expected_by));
         let state = State { calls, lease, polls: 0, is_closing: false, sent_closing: false, is_shut: false };
@@ -100,27 +101,27 @@ impl WorkerSession {
         Self { replica, state: Mutex::new(state), changed, status, agent: OnceLock::new() }
     }
 
-    /// What there is to do after the orders up to `after`, which came. Waits while there is nothing, until that time at
-    /// most, and no longer than about half of the lease that the worker was told of. Nothing: this worker is gone, and
-    /// so is its lease.
+    /// Acknowledges the orders up to `after`, and returns the following ones. If there are none, waits until `until`,
+    /// or until the worker is due a longer lease: after about half of the last grant. `None` if the session is shut or
+    /// its lease has expired.
     ///
-    /// A newer question takes the place of an older one, which is answered without orders.
+    /// A newer poll supersedes an older one, which then returns without orders.
     pub async fn take(&self, after: u64, until: Instant) -> Option<Page> {
         let poll = self.begin_poll(after);
         loop {
-            // Made before the look, so that it hears of whatever comes after that.
+            // Created before the state is read, so that no later change is missed.
             let changed = self.changed.notified();
             match self.try_answer(&poll, until) {
                 ControlFlow::Break(answer) => return answer,
                 ControlFlow::Continue(at) => {
-                    // Whether it rang or the time has come, the next look tells.
+                    // Both a change and the timeout lead to another check.
                     let _ = timeout_at(at, changed).await;
                 }
             }
         }
     }
 
-    /// Keeps what a call printed until its end is handed in. Ignores calls that the worker does not have.
+    /// Keeps what a call printed until its end is reported. Ignores calls that the worker does not have.
     pub fn note_printed(&self, job: JobId, fence: Fence, printed: Tail) {
         self.state().calls.note_printed(job, fence, printed);
     }
@@ -130,15 +131,16 @@ impl WorkerSession {
         self.state().calls.is_of(fence, job)
     }
 
-    /// Resolves when the worker is gone.
+    /// Resolves when the session has ended.
     pub async fn gone(&self) {
         let mut status = self.status.subscribe();
-        // The sender is this desk's.
+        // Can't fail: this session owns the sender.
         let _ = status.wait_for(Status::is_gone).await;
     }
 
-    /// Takes in how calls ended; returns once the ledger has that. Of a call that is not the worker's any more, it
-    /// wants nothing. False where this node can't have all of it recorded any more: the ledger may take it from another.
+    /// Reports how calls ended, and waits until the ledger has recorded that. Ignores calls that the worker no longer
+    /// has. Returns false if the session ended before all were recorded; the worker can then report them to another
+    /// node.
     pub async fn report(&self, ends: Vec<CallEnded>) -> bool {
         let mut are_recorded = true;
         for recorded in self.end_calls(ends) {
@@ -147,8 +149,8 @@ impl WorkerSession {
         are_recorded
     }
 
-    /// The worker says good-bye: it gets nothing new, and what it has may end. Returns once the ledger has forgotten
-    /// it.
+    /// Closes the session at the worker's request: it gets no new calls, and may finish those that it has. Returns when
+    /// the session has ended.
     pub async fn close(&self) {
         self.status.send_if_modified(|status| {
             let stays = !status.is_gone();
@@ -169,7 +171,7 @@ impl WorkerSession {
             state.polls += 1;
             (state.polls, begun, state.calls.next_deferred())
         };
-        // An agent that is gone takes the desk along.
+        // Errors are ignored: if the agent has stopped, this session ends too.
         if let Some(agent) = self.agent().filter(|_| !begun.is_empty()) {
             drop(agent.cast(AgentMessage::Started(begun)));
         }
@@ -180,11 +182,11 @@ impl WorkerSession {
         Poll { number, after, polled_at }
     }
 
-    /// The answer to a question, or when to look again.
+    /// The reply to a poll, or the time at which to try again.
     fn try_answer(&self, poll: &Poll, until: Instant) -> ControlFlow<Option<Page>, Instant> {
         let (now, instant) = (self.replica.boot_time(), Instant::now());
         let mut state = self.state();
-        // R16: what a silent worker had runs elsewhere, or will soon. It is not told to go on.
+        // R16: once the lease has expired, the worker's calls may run elsewhere. It must not get another grant.
         if state.is_shut || state.lease.is_expired(now) {
             return ControlFlow::Break(None);
         }

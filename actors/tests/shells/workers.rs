@@ -1,4 +1,4 @@
-//! Workers at their desks: what they are told, and what becomes of their calls.
+//! Sessions of workers: the orders that they get, and what happens to their calls.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -132,7 +132,7 @@ async fn inputs_that_exceed_the_buffer_arrive_with_later_polls() {
     let (mut given, mut after) = (BTreeSet::new(), 0);
     while given.len() < jobs.len() {
         let page = orders(&session, after).await;
-        assert!(given.insert(call(&page).0), "each comes once, for two are too large for one desk");
+        assert!(given.insert(call(&page).0), "each comes once, because two exceed a session's buffer");
         after = page.next;
     }
     assert_eq!(given, jobs);

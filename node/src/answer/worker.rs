@@ -1,6 +1,7 @@
-//! Workers: programs that run functions. Each keeps to one node, whose actors speak for it to the ledger.
+//! Requests of workers, the programs that run functions. Each stays with one node, which represents it in the ledger.
 //!
-//! Checks and translates what a worker says, and shows workers to others. Its lease and what it was given are its desk's.
+//! Validates and converts their requests, and lists workers. A worker's lease and calls belong to its
+//! [`WorkerSession`].
 
 pub(super) mod call;
 mod failover;
@@ -38,11 +39,11 @@ use crate::answer::{
     refuse::{self, bounded},
 };
 
-/// A client waits for longer before it asks another node, which does not know the worker.
+/// Shorter than a client waits before it tries another node, which would not know the worker.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
-/// Who is to open itself anew does not wait for longer until its former place is given up.
+/// How long a poll without a session waits for the worker's former session to be released.
 const LEAVE_MAX: Duration = Duration::from_secs(1);
-/// When to ask again for what takes as long as others do.
+/// The delay before a retry that depends on other workers or calls finishing.
 const RETRY_AFTER_MS: u64 = 500;
 
 type Answer = Result<(u64, Reply), ErrorBody>;
@@ -58,7 +59,7 @@ impl Dispatch {
         let labels = function::registered(attempt, functions, labels)?;
         let opening = Opening { id: worker.as_u128(), owner: principal.0, name, slots, labels };
         let session = self.workers.open(opening).await.map_err(|error| self.not_opened(attempt, &error))?;
-        // What is on it already comes with the first question for work.
+        // Orders that are waiting already are sent with the first poll.
         let Page { lease_left, closing, .. } = session.take(0, Instant::now()).await.ok_or_else(|| gone(attempt))?;
         let page = WorkPage { orders: Vec::new(), next: 0, lease_ms: lease_left.0, closing };
         Ok((self.applied_index(), Reply::Work(page)))
@@ -85,7 +86,7 @@ impl Dispatch {
         Ok((self.applied_index(), Reply::Work(shown(page))))
     }
 
-    /// Kept at the worker's desk until the ends of these calls are reported there.
+    /// The worker's session keeps the output until the ends of these calls are reported to it.
     pub(super) fn report_output(&self, principal: Principal, asked: ReportOutput) -> Answer {
         let attempt = "report output";
         let ReportOutput { worker, output } = asked;
@@ -101,7 +102,7 @@ impl Dispatch {
         Ok((self.applied_index(), Reply::OutputReported))
     }
 
-    /// R9: answered once the ledger has the ends, or wants to hear no more of them.
+    /// R9: answered once the ledger has recorded the ends, or no longer needs them.
     pub(super) async fn report_work(&self, principal: Principal, asked: ReportWork) -> Answer {
         let attempt = "report work";
         let ReportWork { worker, ends, progress, keeps } = asked;
@@ -125,7 +126,7 @@ impl Dispatch {
         let recording = async {
             match session {
                 _ if ends.is_empty() && keeps.is_none() => Ok(true),
-                // The worker has given up the node where it was open, even if that is this one and well.
+                // With `keeps`, the worker has abandoned its session, even if that is on this node and healthy.
                 Some(session) if keeps.is_none() => Ok(session.report(ends).await),
                 _ => self.release_former_session(attempt, &key, ends, keeps).await.map(|()| true),
             }
@@ -133,7 +134,7 @@ impl Dispatch {
         match timeout(ANSWER_MAX, recording).await {
             Ok(Ok(true)) => Ok((self.applied_index(), Reply::WorkReported)),
             Ok(Err(error)) => Err(error),
-            // Where the desk went meanwhile, the next report finds the place that it leaves behind.
+            // If the session has ended meanwhile, the repeated report goes to `release_former_session`.
             Ok(Ok(false)) | Err(_) => {
                 let message = format!("{attempt}: the ledger has not answered yet");
                 Err(ErrorBody::new(ErrorCode::OutcomeUnknown, message)
@@ -142,7 +143,7 @@ impl Dispatch {
         }
     }
 
-    /// One that is gone is gone.
+    /// Closing a worker without a session succeeds.
     pub(super) async fn close_worker(&self, principal: Principal, worker: RequestId) -> Answer {
         let attempt = "close a worker";
         if let Some(session) = self.worker_session(principal, worker)
@@ -209,7 +210,7 @@ impl Dispatch {
         self.workers.find(worker.as_u128(), &principal.0)
     }
 
-    /// Ignores calls that this worker does not have. Its desk may know a call before this replica does.
+    /// Ignores calls that this worker does not have. Its session may know a call before this replica does.
     fn note_progress(&self, worker: &NodeKey, session: Option<&WorkerSession>, said: Vec<CallProgress>) {
         let has = |call: &CallProgress| {
             let fence = Fence(call.fence);
@@ -224,7 +225,7 @@ impl Dispatch {
     }
 }
 
-/// How many calls a worker has, and what the node is called that speaks for it.
+/// How many calls a worker has, and the name of the node that it is connected to.
 fn standing(ledger: &Ledger, record: &NodeRecord) -> (u32, Option<String>) {
     let running = ledger.node(record.id).map_or(0, |worker| worker.held().len());
     let host = record.host.and_then(|host| ledger.node_by_key(&host));
@@ -261,9 +262,9 @@ fn called(start: Start) -> Call {
     }
 }
 
-/// How a call ended, as attempts of any kind do: with a result on standard output, or a message on the other one.
+/// Converts a call's end to an attempt's: a result becomes standard output, and an error message standard error.
 ///
-/// Cut to its bounds and never refused: with one that was, all that a worker reports would wait for ever.
+/// Oversized values are cut or fail the call. Refusing them would block all later reports of the worker.
 fn ended(end: CallEnd) -> CallEnded {
     let CallEnd { job, fence, outcome, wall_ms, state } = end;
     let state = state.map(Payload::into_bytes);

@@ -1,4 +1,4 @@
-//! The desk as its agent sees it: calls are attempts, which run at the worker.
+//! A session as a [`Kind`]: its agent runs each call as an attempt, which executes in the worker.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ struct Call {
     ended: oneshot::Receiver<Ended>,
 }
 
-/// Where a call is.
+/// Identifies a call within its session.
 #[derive(Clone)]
 struct CallAt {
     session: Arc<WorkerSession>,
@@ -35,7 +35,7 @@ struct CallAt {
 }
 
 impl WorkerSession {
-    /// What its agent runs attempts by.
+    /// The [`Kind`] with which this session's agent runs attempts.
     pub(crate) fn kind(self: Arc<Self>) -> Arc<dyn Kind> {
         Arc::new(Attempts(self))
     }
@@ -69,7 +69,7 @@ impl Kind for Attempts {
         self.0.state().calls.len()
     }
 
-    /// The node's own warden says that for all.
+    /// Never resolves: calls need no warden, and the node's own agent notices the loss of the node's.
     fn gone(&self) -> BoxFuture<'static, ()> {
         std::future::pending().boxed()
     }

@@ -1,27 +1,28 @@
-//! Calls that a desk has left at the leader, for their inputs would take too much memory here: a worker may be slow, or
-//! away.
+//! Flow control for inputs: a worker may be slow or disconnected, so a session defers calls whose inputs would use too
+//! much memory.
 //!
-//! Pure. R21: of inputs that a worker does not have yet, each desk keeps as much as one call may bring, which is 256 MiB
-//! for a node with all its workers. A call that was left is the worker's all the same, and is asked for when there is
-//! room. To forget one costs seconds: what an agent lacks shows with each renewal of its lease (R15).
+//! Pure. R21: a session buffers at most 1 MiB of inputs that the worker has not acknowledged, which is 256 MiB for a
+//! node with all its workers. A deferred call stays assigned to the worker, and is fetched from the leader again when
+//! there is room. Losing track of one only delays it by seconds, because each lease renewal reveals the attempts that
+//! an agent lacks (R15).
 
 use std::collections::BTreeMap;
 
 use quorla_ledger::{ids::Fence, limits::Limit};
 
-/// Bytes of inputs at one desk.
+/// The most bytes of inputs that one session buffers.
 const INPUTS_BYTES_MAX: usize = 1_024 * 1_024;
-const _: () = assert!(Limit::StdinBytes.max() <= INPUTS_BYTES_MAX as u64, "every input fits an empty desk");
+const _: () = assert!(Limit::StdinBytes.max() <= INPUTS_BYTES_MAX as u64, "every input fits an empty buffer");
 
-/// See the module.
+/// The deferred calls of one session.
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
-    /// With the bytes of their inputs.
+    /// The size of each call's input, in bytes.
     deferred: BTreeMap<Fence, usize>,
 }
 
 impl Backlog {
-    /// Whether a call with such an input comes in, where there are so many bytes already. Else it is left.
+    /// Whether an input of `input` bytes fits beside the `held` bytes in the buffer. If not, defers the call.
     pub(super) fn admits(&mut self, fence: Fence, input: usize, held: usize) -> bool {
         let fits = held + input <= INPUTS_BYTES_MAX;
         if fits {
@@ -32,7 +33,7 @@ impl Backlog {
         fits
     }
 
-    /// The calls to ask for now, oldest first: as many as there is room for.
+    /// Removes and returns the calls to fetch now, oldest first: as many as fit beside `held` bytes.
     pub(super) fn next(&mut self, mut held: usize) -> Vec<Fence> {
         let mut next = Vec::new();
         while let Some(first) = self.deferred.first_entry().filter(|first| held + first.get() <= INPUTS_BYTES_MAX) {
@@ -43,17 +44,17 @@ impl Backlog {
         next
     }
 
-    /// Whether this one is asked for when there is room.
+    /// Whether this call is deferred.
     pub(super) fn has(&self, fence: Fence) -> bool {
         self.deferred.contains_key(&fence)
     }
 
-    /// Whether none is left.
+    /// Whether no call is deferred.
     pub(super) fn is_empty(&self) -> bool {
         self.deferred.is_empty()
     }
 
-    /// None is the worker's any more.
+    /// Forgets all deferred calls.
     pub(super) fn clear(&mut self) {
         self.deferred.clear();
     }
@@ -66,9 +67,9 @@ mod tests {
     const MOST: usize = INPUTS_BYTES_MAX;
 
     #[test]
-    fn what_does_not_fit_is_asked_for_in_its_order_once_it_does() {
+    fn deferred_calls_are_fetched_in_order_when_they_fit() {
         let mut backlog = Backlog::default();
-        assert!(backlog.admits(Fence(1), MOST, 0), "one may bring as much as there is room for");
+        assert!(backlog.admits(Fence(1), MOST, 0), "one input may fill the buffer");
         for (fence, input) in [(4, 1), (2, MOST / 2), (3, MOST / 2)] {
             assert!(!backlog.admits(Fence(fence), input, MOST));
         }
@@ -76,6 +77,6 @@ mod tests {
         assert_eq!(backlog.next(MOST), []);
         assert_eq!(backlog.next(0), [Fence(2), Fence(3)]);
         assert!(!backlog.has(Fence(2)) && backlog.has(Fence(4)));
-        assert!(backlog.admits(Fence(4), 1, 0) && backlog.is_empty(), "it came of itself");
+        assert!(backlog.admits(Fence(4), 1, 0) && backlog.is_empty(), "it was sent again without a fetch");
     }
 }

@@ -1,8 +1,8 @@
-//! The calls that a worker has or is to have.
+//! The calls that are assigned to a worker, whether it has received them or not.
 //!
-//! Owns when one of them is over: its end was handed in, it was taken back before the worker heard of it, or nobody
-//! wants it and the worker knows that. Any other keeps its place, stopped or not (R18). Refuses to know who asks, and
-//! when.
+//! Decides when a call is over: when the worker reports its end, when it is stopped before it was sent, or when the
+//! ledger no longer wants it and the worker has acknowledged the stop. Until then it occupies its slot, even if it was
+//! told to stop (R18). Knows nothing of polls and time.
 
 use std::collections::BTreeMap;
 
@@ -19,49 +19,49 @@ use super::{
 };
 use crate::{holdings::KillHow, messages::Start};
 
-/// How a call ended, and what it gave.
+/// How a call ended, with its result or error message.
 pub(super) type Ended = (AttemptEnd, Tails);
 
-/// See the module.
+/// The calls of one session.
 #[derive(Debug, Default)]
 pub(super) struct Calls {
     outbox: Outbox,
     backlog: Backlog,
     open: BTreeMap<Fence, Call>,
-    /// Ends that the ledger is not known to have, with whoever waits for that.
+    /// Reported ends that the ledger has not confirmed yet, each with the reports that wait for that.
     unrecorded: BTreeMap<Fence, Vec<oneshot::Sender<()>>>,
 }
 
 #[derive(Debug)]
 struct Call {
     job: JobId,
-    /// Where its end goes. A call whose sender goes is given up.
+    /// Passes the end to the agent. Dropping it ends the call as given up.
     end: oneshot::Sender<Ended>,
     grace: Millis,
-    /// Whether the ledger has nothing of it any more, so that it keeps no place.
+    /// Whether the ledger no longer has this attempt, so that no report of its end is needed.
     is_unwanted: bool,
     /// What it printed, to be recorded with its end.
     printed: Tail,
 }
 
 impl Calls {
-    /// Whether a call comes in with its input. One for which there is no room is left, and comes later.
+    /// Whether there is room for this call's input. If not, the call is deferred.
     pub(super) fn admits(&mut self, start: &Start) -> bool {
         let Start { order, work, .. } = start;
         self.has(order.fence) || self.backlog.admits(order.fence, work.stdin.len(), self.outbox.input_bytes())
     }
 
-    /// Calls that were left, and for which there is room now.
+    /// Takes the deferred calls for which there is room now.
     pub(super) fn next_deferred(&mut self) -> Vec<Fence> {
         self.backlog.next(self.outbox.input_bytes())
     }
 
-    /// Whether this call comes once there is room for it.
+    /// Whether this call is deferred until there is room.
     pub(super) fn is_deferred(&self, fence: Fence) -> bool {
         self.backlog.has(fence)
     }
 
-    /// Has the worker run a call, whose end comes out of what this gives.
+    /// Orders the worker to run a call. The receiver gets its end.
     pub(super) fn run(&mut self, start: Box<Start>) -> oneshot::Receiver<Ended> {
         let (end, ended) = oneshot::channel();
         let (job, grace) = (start.order.job, start.work.kill.grace);
@@ -70,7 +70,7 @@ impl Calls {
         ended
     }
 
-    /// Has the worker stop a call.
+    /// Orders the worker to stop a call.
     pub(super) fn stop(&mut self, fence: Fence, how: KillHow) {
         let Some(call) = self.open.get_mut(&fence) else { return };
         call.is_unwanted |= how == KillHow::Now;
@@ -80,7 +80,8 @@ impl Calls {
         }
     }
 
-    /// The worker has all orders up to that one. Gives the calls that have begun with that, of queues with a rate.
+    /// Acknowledges the orders up to `upto`. Returns the calls that have thereby started, if their queues have a rate
+    /// limit.
     pub(super) fn acknowledge(&mut self, upto: u64) -> Vec<Fence> {
         let mut begun = Vec::new();
         for order in self.outbox.acknowledge(upto) {
@@ -95,15 +96,15 @@ impl Calls {
         begun
     }
 
-    /// Keeps what a call printed until its end is handed in. Ignores calls that the worker does not have.
+    /// Keeps what a call printed until its end is reported. Ignores calls that the worker does not have.
     pub(super) fn note_printed(&mut self, job: JobId, fence: Fence, printed: Tail) {
         if let Some(call) = self.open.get_mut(&fence).filter(|call| call.job == job) {
             call.printed = printed;
         }
     }
 
-    /// The worker hands in how a call ended. What this gives is told once the ledger has it, and loses its sender where
-    /// nobody here will know any more; nothing for a call that is not, or no more, the worker's.
+    /// Takes the worker's report of a call's end. The receiver resolves when the ledger has recorded it, and fails if
+    /// the session ends first. `None` if the call is neither open nor waiting to be recorded.
     pub(super) fn end(&mut self, fence: Fence, (end, mut tails): Ended) -> Option<oneshot::Receiver<()>> {
         if let Some(call) = self.open.remove(&fence) {
             self.outbox.forget(fence);
@@ -111,7 +112,7 @@ impl Calls {
             if call.printed != Tail::default() {
                 *tails.printed(&end.exit) = call.printed;
             }
-            // An agent that is gone takes the desk along.
+            // An error is ignored: if the agent has stopped, the session ends too.
             let _ = call.end.send((end, tails));
         }
         let waiting = self.unrecorded.get_mut(&fence)?;
@@ -121,57 +122,57 @@ impl Calls {
         Some(receiver)
     }
 
-    /// The ledger has the end of a call.
+    /// Wakes the reports that wait for the ledger to record this call's end.
     pub(super) fn recorded(&mut self, fence: Fence) {
         for waiting in self.unrecorded.remove(&fence).into_iter().flatten() {
-            // Whoever has given up waiting asks again.
+            // A report that has timed out is repeated by the worker.
             let _ = waiting.send(());
         }
     }
 
-    /// The worker has none of them any more.
+    /// Drops all calls and orders. Open calls end as given up.
     pub(super) fn give_up(&mut self) {
         self.outbox.clear();
         self.backlog.clear();
         self.open.clear();
     }
 
-    /// Nobody is to wait for the ledger any more.
+    /// Fails all reports that wait for the ledger.
     pub(super) fn forget_ends(&mut self) {
         self.unrecorded.clear();
     }
 
-    /// What the worker is to be told, and what it says once that came.
+    /// The orders for the next reply, and the number that acknowledges them.
     pub(super) fn page(&mut self) -> (Vec<SessionOrder>, u64) {
         self.outbox.page()
     }
 
-    /// Whether there is something to tell the worker.
+    /// Whether any order is unacknowledged.
     pub(super) fn has_orders(&self) -> bool {
         !self.outbox.is_empty()
     }
 
-    /// Whether the worker may have this call, or get it.
+    /// Whether this call is open, acknowledged or not.
     pub(super) fn has(&self, fence: Fence) -> bool {
         self.open.contains_key(&fence)
     }
 
-    /// Whether the worker may have this call of this job.
+    /// Whether this call is open and belongs to this job.
     pub(super) fn is_of(&self, fence: Fence, job: JobId) -> bool {
         self.open.get(&fence).is_some_and(|call| call.job == job)
     }
 
-    /// Whether the worker has said that it has this call.
+    /// Whether the worker has acknowledged the order to run this call.
     pub(super) fn has_begun(&self, fence: Fence) -> bool {
         self.has(fence) && !self.outbox.has_to_run(fence)
     }
 
-    /// Whether it has none, and gets none that was left.
+    /// Whether no call is open or deferred.
     pub(super) fn is_idle(&self) -> bool {
         self.open.is_empty() && self.backlog.is_empty()
     }
 
-    /// How many calls it may have.
+    /// The number of open calls.
     pub(super) fn len(&self) -> usize {
         self.open.len()
     }

@@ -1,8 +1,8 @@
-//! What a worker is to be told: numbered orders, kept until it says that they came, so that a lost answer is given
+//! The outbox of a session: numbered orders, kept until the worker acknowledges them, so that a lost reply can be sent
 //! again.
 //!
-//! Pure. Knows which orders an answer had, and nothing of leases and ends. Its bound is the worker's slots: of each
-//! call it has at most one order to run it and one to stop it. That of their inputs is the backlog's.
+//! Pure. Tracks which orders were sent, and knows nothing of leases and results. The worker's slots bound its length,
+//! because each call has at most one order to run it and one to stop it. The backlog bounds the size of the inputs.
 
 use std::collections::BTreeMap;
 
@@ -10,43 +10,43 @@ use quorla_ledger::{ids::Fence, units::Millis};
 
 use crate::messages::Start;
 
-/// Orders of one page at the most: as many as a worker may have slots.
+/// The most orders in one reply: as many as a worker can have slots.
 const PAGE_ORDERS_MAX: usize = 160;
 
-/// One thing that a worker is to do.
+/// An order to a worker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SessionOrder {
     /// Run this call.
     Run(Box<Start>),
-    /// End this one.
+    /// Stop this call.
     Stop {
         /// The call.
         fence: Fence,
-        /// Until it is to be ended by force, where that can be done.
+        /// How long the call has until the worker stops it by force, if it can.
         grace: Millis,
     },
 }
 
-/// See the module.
+/// The unacknowledged orders of one session.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     orders: BTreeMap<u64, SessionOrder>,
     /// The number of the newest order.
     last: u64,
-    /// The newest order that an answer had.
+    /// The number of the newest order that was sent.
     sent: u64,
-    /// The worker has all up to this one.
+    /// The worker has acknowledged all orders up to this number.
     acknowledged: u64,
 }
 
 impl Outbox {
-    /// Has a call run.
+    /// Adds an order to run a call.
     pub(super) fn run(&mut self, start: Box<Start>) {
         self.put(SessionOrder::Run(start));
     }
 
-    /// Has a call stopped; a later word takes the place of an earlier one. Whether there is anything to stop: a call
-    /// that no answer had is taken back.
+    /// Adds an order to stop a call, in place of any earlier one. Returns false if the order to run it was never sent:
+    /// then that order is withdrawn, and there is nothing to stop.
     pub(super) fn stop(&mut self, fence: Fence, grace: Millis) -> bool {
         if self.orders.range(self.sent + 1..).any(|(_, order)| order.runs(fence)) {
             self.forget(fence);
@@ -57,17 +57,17 @@ impl Outbox {
         true
     }
 
-    /// Nothing more is to be said of a call.
+    /// Removes all orders for this call.
     pub(super) fn forget(&mut self, fence: Fence) {
         self.orders.retain(|_, order| order.fence() != fence);
     }
 
-    /// Nothing more is to be said at all.
+    /// Removes all orders.
     pub(super) fn clear(&mut self) {
         self.orders.clear();
     }
 
-    /// The worker has all orders up to that one. Gives those of which that was not known.
+    /// Removes and returns the orders up to `upto`. Orders that were never sent can't be acknowledged.
     pub(super) fn acknowledge(&mut self, upto: u64) -> Vec<SessionOrder> {
         let upto = upto.min(self.sent);
         self.acknowledged = self.acknowledged.max(upto);
@@ -78,7 +78,7 @@ impl Outbox {
         acknowledged
     }
 
-    /// The oldest orders that the worker is not known to have, and what it says once they came.
+    /// The oldest unacknowledged orders, and the number that acknowledges them. Marks them as sent.
     pub(super) fn page(&mut self) -> (Vec<SessionOrder>, u64) {
         let page = || self.orders.iter().take(PAGE_ORDERS_MAX);
         let (orders, next) = (page().map(|(_, order)| order.clone()).collect(), page().next_back());
@@ -87,17 +87,17 @@ impl Outbox {
         (orders, next)
     }
 
-    /// Whether the worker is not known to have this call.
+    /// Whether the order to run this call is unacknowledged.
     pub(super) fn has_to_run(&self, fence: Fence) -> bool {
         self.orders.values().any(|order| order.runs(fence))
     }
 
-    /// Bytes of the inputs that the worker is not known to have.
+    /// The bytes of inputs and states in unacknowledged orders.
     pub(super) fn input_bytes(&self) -> usize {
         self.orders.values().map(SessionOrder::input_bytes).sum()
     }
 
-    /// Whether there is nothing to tell.
+    /// Whether all orders are acknowledged.
     pub(super) fn is_empty(&self) -> bool {
         self.orders.is_empty()
     }
@@ -182,13 +182,13 @@ mod tests {
     }
 
     #[test]
-    fn orders_are_given_until_the_worker_has_them() {
+    fn orders_are_sent_until_they_are_acknowledged() {
         let mut outbox = outbox(&[1, 2]);
         assert_eq!(page(&mut outbox), expected(&["run 1", "run 2"], 2));
-        assert_eq!(page(&mut outbox), expected(&["run 1", "run 2"], 2), "the answer was lost");
+        assert_eq!(page(&mut outbox), expected(&["run 1", "run 2"], 2), "the reply was lost");
         assert_eq!(outbox.input_bytes(), 6, "so they are kept");
         outbox.run(start(3));
-        assert_eq!(outbox.acknowledge(9).len(), 2, "it can't have what no answer had");
+        assert_eq!(outbox.acknowledge(9).len(), 2, "an unsent order can't be acknowledged");
         assert_eq!(page(&mut outbox), expected(&["run 3"], 3));
         outbox.acknowledge(3);
         assert_eq!(page(&mut outbox), expected(&[], 3));
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_no_answer_had_is_taken_back_and_any_other_is_stopped() {
+    fn an_unsent_call_is_withdrawn_and_a_sent_one_is_stopped() {
         let mut outbox = outbox(&[1]);
         outbox.page();
         outbox.run(start(2));
@@ -204,14 +204,14 @@ mod tests {
         assert!(outbox.stop(Fence(1), Millis(7)));
         assert_eq!(page(&mut outbox), expected(&["run 1", "stop 1 in 7"], 3), "the start may have got lost");
         assert!(outbox.stop(Fence(1), Millis(0)));
-        assert_eq!(page(&mut outbox), expected(&["run 1", "stop 1 in 0"], 4), "the later word counts");
+        assert_eq!(page(&mut outbox), expected(&["run 1", "stop 1 in 0"], 4), "the later stop replaces the earlier");
         let stopped: Vec<Fence> =
             outbox.acknowledge(4).iter().filter(|order| !order.runs(Fence(1))).map(SessionOrder::fence).collect();
         assert_eq!(stopped, [Fence(1)]);
     }
 
     #[test]
-    fn nothing_more_is_said_of_a_call_that_ended() {
+    fn a_call_that_ended_has_no_more_orders() {
         let mut outbox = outbox(&[1, 2]);
         outbox.page();
         outbox.stop(Fence(1), Millis(7));

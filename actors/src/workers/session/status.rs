@@ -1,4 +1,5 @@
-//! Whether a worker is there, from its opening until its agent is gone: what Host sees of a desk.
+//! The life cycle of a session, from its opening until its agent has stopped, and the methods that Host and Workers
+//! use.
 
 use std::time::Duration;
 
@@ -8,16 +9,16 @@ use ractor::ActorRef;
 use super::WorkerSession;
 use crate::{agent::AgentMessage, workers::OpenError};
 
-/// See the module.
+/// Where a session is in its life cycle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Status {
     /// Its agent has no epoch yet.
     Opening,
-    /// It works.
+    /// The worker has an epoch, and takes calls.
     Open,
-    /// It said good-bye.
+    /// The worker has asked to close the session.
     Leaving,
-    /// Its agent is gone, or was refused.
+    /// Its agent has stopped, or the ledger refused to register it.
     Gone(Option<Refusal>),
 }
 
@@ -28,7 +29,7 @@ impl Status {
 }
 
 impl WorkerSession {
-    /// Resolves when the worker has its epoch, or gets none.
+    /// Resolves when the worker has an epoch, or the session has ended without one.
     pub(crate) async fn opened(&self) -> Result<(), OpenError> {
         let mut status = self.status.subscribe();
         let seen = status.wait_for(|status| *status != Status::Opening).await.map(|status| status.clone());
@@ -44,13 +45,13 @@ impl WorkerSession {
         matches!(*self.status.borrow(), Status::Open | Status::Leaving)
     }
 
-    /// The worker is there, though it can't ask for work yet; it must have by then.
+    /// Gives a worker that repeats its request to open until `at` for its first poll.
     pub(crate) fn keep_alive_until(&self, at: Millis) {
         let now = self.replica.boot_time();
         self.state().lease.keep_alive_until(at, now);
     }
 
-    /// The agent's lease goes on until then. With the first one it has its epoch.
+    /// Notes that the agent's lease now ends at `until`. The first lease means that the worker has an epoch.
     pub(super) fn extend_lease(&self, until: Millis) {
         self.state().lease.extend(until);
         self.status.send_if_modified(|status| {
@@ -63,7 +64,7 @@ impl WorkerSession {
         self.changed.notify_waiters();
     }
 
-    /// Seats its agent.
+    /// Sets the session's agent, once.
     pub(crate) fn set_agent(&self, agent: ActorRef<AgentMessage>) {
         self.agent.set(agent).expect("a desk has one agent");
     }
@@ -73,15 +74,14 @@ impl WorkerSession {
         self.agent.get()
     }
 
-    /// Resolves when the worker says good-bye, or its agent is gone.
+    /// Resolves when the worker asks to close the session, or the session has ended.
     pub(crate) async fn leaves(&self) {
         let mut status = self.status.subscribe();
-        // The sender is this desk's.
+        // Can't fail: this session owns the sender.
         let _ = status.wait_for(|status| *status == Status::Leaving || status.is_gone()).await;
     }
 
-    /// Resolves when the worker has been silent until all that it was told of the lease is over: what it had has
-    /// stopped (R16).
+    /// Resolves when the worker's lease has expired, so that its calls count as stopped (R16).
     pub(crate) async fn expired(&self) {
         loop {
             let now = self.replica.boot_time();
@@ -93,13 +93,13 @@ impl WorkerSession {
         }
     }
 
-    /// The worker gets nothing new here, and is told so.
+    /// Tells the worker, in the next reply, that it gets no new calls here.
     pub(crate) fn announce_closing(&self) {
         self.state().is_closing = true;
         self.changed.notify_waiters();
     }
 
-    /// Nobody can ask here any more, and what the worker still has it reports at another node.
+    /// Refuses all polls from now on. The worker reports its remaining calls to another node.
     pub(crate) fn shut(&self) {
         self.state().is_shut = true;
         self.changed.notify_waiters();
@@ -110,7 +110,7 @@ impl WorkerSession {
         self.state().calls.is_idle()
     }
 
-    /// Its agent is gone, or was refused: whoever waits here is told.
+    /// Ends the session because its agent has stopped or was refused, and wakes all requests that wait on it.
     pub(crate) fn end(&self, refusal: Option<Refusal>) {
         {
             let mut state = self.state();

@@ -1,8 +1,8 @@
-//! Workers that lost the node that spoke for them, and turn up here. Their epochs may be good for a while.
+//! Workers that have lost their session and contact this node, while their former epoch may still be valid.
 //!
-//! Whoever knows a worker's id is that worker, and nobody else is told it. Its former place gets nothing more, the ends
-//! that it brings along count, what it says that it never got is given up, and once nothing of it runs there it is
-//! forgotten: so neither jobs nor its name wait for the end of a lease.
+//! A worker's id is known only to that worker, so the request proves who it is. Its former epoch gets no new calls, the
+//! ends that it reports are recorded, and calls that it never received are given up. Once no call is left, the epoch
+//! ends, so that neither jobs nor the worker's name wait for the lease to expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +22,8 @@ use quorla_ledger::{
 use crate::{answer::Dispatch, version};
 
 impl Dispatch {
-    /// Ends what can be ended at a worker's former place: the calls whose ends it brings, and all others but those that it
-    /// keeps, where it says which. Returns once the ledger has that, or wants to hear no more of it.
+    /// Ends calls of a worker's former epoch: those in `ends`, and, if `keeps` is given, all others that it does not
+    /// list. Returns once the ledger has recorded that, or no longer needs it.
     pub(super) async fn release_former_session(
         &self,
         attempt: &str,
@@ -33,10 +33,10 @@ impl Dispatch {
     ) -> Result<(), ErrorBody> {
         self.read(attempt, ReadLevel::Linearizable).await?;
         let find = |ledger: &Ledger| ledger.node_by_key(worker).map(|place| (place.record().id, place.record().epoch));
-        // Where its epoch is over, all that it had runs elsewhere.
+        // If the epoch is over, the ledger has released its calls already.
         let Some((node, epoch)) = self.consensus.inspect(find) else { return Ok(()) };
         self.record(attempt, &Command::RetireNode { node, epoch }).await?;
-        // What it holds from here on only becomes less.
+        // A retired worker gets no new calls, so the set that is read next can only shrink.
         self.read(attempt, ReadLevel::Linearizable).await?;
         let held = self.consensus.inspect(|ledger| ledger.node(node).map(|place| place.held().clone()));
         let held = held.unwrap_or_default();
@@ -49,7 +49,7 @@ impl Dispatch {
                 (fence, CallEnded { job, fence, end: AttemptEnd::given_up(), tails: Tails::default() })
             }));
         }
-        // I5: only the end of its lease ends what may run there.
+        // I5: while a call may still run in the worker, only the expiry of the lease may end the epoch.
         let is_idle = ended.len() == held.len();
         try_join_all(ended.into_values().map(|end| self.end_call(attempt, end))).await?;
         if is_idle {
@@ -64,11 +64,12 @@ impl Dispatch {
         self.record(attempt, &command).await
     }
 
-    /// Proposes as the owners of attempts do, whom overload does not refuse (R21). What the ledger refuses is over already.
+    /// Proposes in the lane that stays open under overload (R21). A refusal means that the attempt or epoch has ended
+    /// already.
     async fn record(&self, attempt: &str, command: &Command) -> Result<(), ErrorBody> {
         match self.consensus.propose(Lane::Owner, encode_command_of(version::build(), command)).await {
             Ok(reply::Reply::Refused(refusal)) => {
-                tracing::debug!(?refusal, "of a worker's former place the ledger knows better");
+                tracing::debug!(?refusal, "the ledger refused a change to a worker's former epoch");
                 Ok(())
             }
             Ok(_) => Ok(()),

@@ -184,8 +184,9 @@ impl WorkerSession {
 
     /// The reply to a poll, or the time at which to try again.
     fn try_answer(&self, poll: &Poll, until: Instant) -> ControlFlow<Option<Page>, Instant> {
-        let (now, instant) = (self.replica.boot_time(), Instant::now());
         let mut state = self.state();
+        // I5: the time is read under the lock, so a lease that Host has seen expired is also expired here.
+        let (now, instant) = (self.replica.boot_time(), Instant::now());
         // R16: once the lease has expired, the worker's calls may run elsewhere. It must not get another grant.
         if state.is_shut || state.lease.is_expired(now) {
             return ControlFlow::Break(None);
@@ -228,6 +229,6 @@ impl State {
 
 impl fmt::Debug for WorkerSession {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Desk").field("standing", &*self.status.borrow()).finish_non_exhaustive()
+        out.debug_struct("WorkerSession").field("status", &*self.status.borrow()).finish_non_exhaustive()
     }
 }

@@ -47,8 +47,8 @@ impl WorkerSession {
 
     /// Gives a worker that repeats its request to open until `at` for its first poll.
     pub(crate) fn keep_alive_until(&self, at: Millis) {
-        let now = self.replica.boot_time();
-        self.state().lease.keep_alive_until(at, now);
+        let mut state = self.state();
+        state.lease.keep_alive_until(at, self.replica.boot_time());
     }
 
     /// Notes that the agent's lease now ends at `until`. The first lease means that the worker has an epoch.
@@ -66,7 +66,7 @@ impl WorkerSession {
 
     /// Sets the session's agent, once.
     pub(crate) fn set_agent(&self, agent: ActorRef<AgentMessage>) {
-        self.agent.set(agent).expect("a desk has one agent");
+        self.agent.set(agent).expect("a session has one agent");
     }
 
     /// Its agent, once there is one.

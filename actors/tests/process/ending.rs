@@ -3,7 +3,7 @@
 use quorla_actors::process::agent::{ProcessError, SpecRefusal};
 use quorla_actors::process::outcome::Exit;
 
-use crate::setting::{Setting, boot_ms, eventually, marked, marker, program, setting, shell, text};
+use super::setting::{Setting, boot_ms, eventually, marked, marker, program, setting, shell, text};
 
 const TERM: i32 = 15;
 const NEVER_MS: u64 = 3_600_000;

@@ -8,9 +8,9 @@ use quorla_actors::process::spec::ProcessSpec;
 use quorla_api::Limits;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::left_out::{Needs, leave_out};
-use crate::limits::{able, directories, groups};
-use crate::setting::{Scratch, eventually, marked, marker, role, setting_in, shell};
+use super::left_out::{Needs, leave_out};
+use super::limits::{able, directories, groups};
+use super::setting::{Scratch, eventually, marked, marker, role, setting_in, shell};
 
 fn limited(script: &str) -> ProcessSpec {
     let limits = Limits { processes: Some(64), ..Limits::default() };
@@ -28,7 +28,7 @@ pub(crate) fn be_a_node() {
 }
 
 async fn node(marker: &str, cgroup: &str, scratch: &Scratch) -> std::process::Child {
-    let command = role("limited_node", "limited_node_role");
+    let command = role("limited_node", "process::limited_node_role");
     let node = Command::new(command.program)
         .args(command.arguments)
         .envs(command.environment)

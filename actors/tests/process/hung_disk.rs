@@ -13,7 +13,7 @@ use quorla_platform::{
     failpoints::{Action, arm, disarm, fired},
 };
 
-use crate::setting::{Setting, eventually, setting_with, shell, text};
+use super::setting::{Setting, eventually, setting_with, shell, text};
 
 const POINT: &str = "output.write";
 const FORCE: i32 = 9;

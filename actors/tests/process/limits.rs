@@ -10,8 +10,8 @@ use quorla_actors::process::outcome::Exit;
 use quorla_actors::process::spec::ProcessSpec;
 use quorla_api::Limits;
 
-use crate::left_out::{Needs, leave_out};
-use crate::setting::{Setting, cgroups, eventually, marked, marker, program, setting, setting_in, shell, text};
+use super::left_out::{Needs, leave_out};
+use super::setting::{Setting, cgroups, eventually, marked, marker, program, setting, setting_in, shell, text};
 
 const TERM: i32 = 15;
 const MIB: u64 = 1 << 20;

@@ -7,8 +7,8 @@ use quorla_actors::process::agent::ProcessError;
 use quorla_actors::process::outcome::Exit;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::left_out::{Needs, leave_out};
-use crate::setting::{Scratch, boot_ms, eventually, marked, marker, program, role, setting, setting_with, shell};
+use super::left_out::{Needs, leave_out};
+use super::setting::{Scratch, boot_ms, eventually, marked, marker, program, role, setting, setting_with, shell};
 
 fn signal(pid: u32, signal: Signal) {
     kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap(), signal).unwrap();
@@ -30,7 +30,7 @@ pub(crate) fn be_a_node() {
 
 /// Starts such a node and waits until its three sleepers run.
 async fn node(marker: &str, scratch: &Scratch, lease_ms: Option<u64>) -> std::process::Child {
-    let command = role("node", "node_role");
+    let command = role("node", "process::node_role");
     let node = Command::new(command.program)
         .args(command.arguments)
         .envs(command.environment)
@@ -119,9 +119,10 @@ fn in_a_pid_namespace_a_killed_warden_leaves_nothing_either() {
     if !inside("true".as_ref(), &[]).is_ok_and(|output| output.status.success()) {
         return leave_out(Needs::Namespaces, "a PID namespace takes root or user namespaces");
     }
-    let test = ["--exact", "node_death::a_killed_warden_is_noticed_and_leaves_nothing"];
+    let test = ["--exact", "process::node_death::a_killed_warden_is_noticed_and_leaves_nothing"];
     let output = inside(std::env::current_exe().unwrap().as_os_str(), &test).unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
 }
 
 /// The signals that a thread blocks, one bit each, as the kernel says.
@@ -146,8 +147,8 @@ async fn a_warden_blocks_what_a_terminal_and_an_init_send() {
 #[tokio::test]
 async fn what_is_no_warden_is_refused() {
     let scratch = Scratch::new();
-    let settings = crate::setting::settings(&scratch);
-    let mut command = role("warden", "warden_role");
+    let settings = super::setting::settings(&scratch);
+    let mut command = role("warden", "process::warden_role");
     command.program = "/bin/true".into();
     let outcome = quorla_actors::process::agent::ProcessAgent::start(command.clone(), settings.clone()).await;
     assert!(matches!(outcome, Err(ProcessError::NotAWarden { .. })));

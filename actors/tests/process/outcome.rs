@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use quorla_actors::process::outcome::{Exit, SpawnFailureKind};
 use quorla_actors::process::spec::{ProcessSpec, WorkingDirectory};
 
-use crate::setting::{program, setting, shell, text};
+use super::setting::{program, setting, shell, text};
 
 #[tokio::test]
 async fn exit_codes_and_signals_are_passed_on() {

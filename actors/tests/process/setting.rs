@@ -47,7 +47,7 @@ pub(crate) fn role(role: &str, test: &str) -> WardenCommand {
     WardenCommand {
         program: std::env::current_exe().unwrap(),
         arguments: ["--exact", test, "--nocapture"].map(Into::into).to_vec(),
-        environment: vec![(crate::ROLE.into(), role.into())],
+        environment: vec![(super::ROLE.into(), role.into())],
     }
 }
 
@@ -82,7 +82,7 @@ pub(crate) async fn setting_with(change: impl FnOnce(&mut Settings)) -> Setting 
     let scratch = Scratch::new();
     let mut settings = settings(&scratch);
     change(&mut settings);
-    let agent = ProcessAgent::start(role("warden", "warden_role"), settings).await.unwrap();
+    let agent = ProcessAgent::start(role("warden", "process::warden_role"), settings).await.unwrap();
     Setting { agent, scratch }
 }
 

@@ -6,7 +6,7 @@ use quorla_actors::process::environment::{LANG_DEFAULT, PATH_DEFAULT};
 use quorla_actors::process::spec::{ProcessSpec, WorkingDirectory};
 use quorla_api::Limits;
 
-use crate::setting::{program, setting, shell, shown, text};
+use super::setting::{program, setting, shell, shown, text};
 
 fn lines(output: &str) -> BTreeSet<String> {
     output.lines().map(Into::into).collect()

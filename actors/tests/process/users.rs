@@ -7,8 +7,8 @@ use quorla_actors::process::outcome::{Exit, SpawnFailureKind};
 use quorla_actors::process::spec::{ProcessSpec, WorkingDirectory};
 use quorla_actors::process::users::Users;
 
-use crate::left_out::{Needs, leave_out};
-use crate::setting::{
+use super::left_out::{Needs, leave_out};
+use super::setting::{
     Scratch, Setting, eventually, marked, marker, program, role, setting, setting_with, settings, shell, text,
 };
 
@@ -125,7 +125,7 @@ async fn an_agent_whose_default_user_is_not_there_does_not_start() {
     }
     let scratch = Scratch::new();
     let settings = Settings { default_user: Some("no-such-user".into()), ..settings(&scratch) };
-    let started = ProcessAgent::start(role("warden", "warden_role"), settings).await;
+    let started = ProcessAgent::start(role("warden", "process::warden_role"), settings).await;
     assert!(matches!(started, Err(ProcessError::Refused(SpecRefusal::UserIsUnknown(_)))));
 }
 

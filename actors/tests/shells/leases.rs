@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorla_actors::holdings::KillHow;
 use quorla_ledger::{outcome::Exit, record::JobState};
 
-use crate::world::{DRAIN, SHORT_LEASE, World};
+use super::world::{DRAIN, SHORT_LEASE, World};
 
 #[tokio::test]
 async fn an_attempt_goes_on_through_a_change_of_leader() {

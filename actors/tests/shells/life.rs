@@ -8,7 +8,7 @@ use quorla_ledger::{
 };
 use tokio::sync::{mpsc, watch};
 
-use crate::world::{DRAIN, World};
+use super::world::{DRAIN, World};
 
 #[tokio::test]
 async fn a_job_is_run_with_all_that_it_names_and_its_end_is_recorded() {

@@ -3,7 +3,7 @@
 use quorla_actors::root::RestartBudget;
 use quorla_ledger::{outcome::Exit, record::JobState, units::Millis};
 
-use crate::{
+use super::{
     scripted::{ALWAYS_CRASHES_AGENT, CRASHES_AGENT, CRASHES_EXECUTOR},
     world::World,
 };

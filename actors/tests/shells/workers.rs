@@ -20,7 +20,7 @@ use quorla_ledger::{
 };
 use tokio::time::Instant;
 
-use crate::world::{DRAIN, Node, SHORT_LEASE, World};
+use super::world::{DRAIN, Node, SHORT_LEASE, World};
 
 const OWNER: [u8; 32] = [7; 32];
 

@@ -38,7 +38,7 @@ use quorla_platform::transport::{
 };
 use tokio::{sync::watch, task::JoinSet, time::Instant};
 
-use crate::scripted::{Scripted, spec};
+use super::scripted::{Scripted, spec};
 
 /// What a stop may take, where nothing is to be cut off.
 pub(crate) const DRAIN: Duration = Duration::from_secs(20);

@@ -2,13 +2,12 @@
 //!
 //! This binary is also its own warden: started with `QUORLA_TEST_ROLE=warden` and the exact name of
 //! [`warden_role`], the harness runs nothing else. The node that gets killed or frozen is a copy of it too.
-#![allow(missing_docs, clippy::unwrap_used)]
 
 mod ending;
 mod groups;
 mod hung_disk;
 #[allow(unreachable_pub, reason = "the harness of the cluster tests exports it")]
-#[path = "../../../tests/src/left_out.rs"]
+#[path = "../../tests/src/left_out.rs"]
 mod left_out;
 mod limits;
 mod node_death;

@@ -7,7 +7,6 @@
 mod agent;
 mod bell;
 mod budget;
-pub mod calendar;
 pub mod digest;
 pub mod dispatch;
 pub mod guard;

@@ -29,32 +29,16 @@ mod tasks;
 mod tests;
 mod tools;
 
-use quorla_client::{Approval, Definition, ErrorBody, JobRequest};
-use serde_json::Value;
+use quorla_client::Approval;
 
 pub use http::{Endpoint, router};
 pub use stdio::serve;
 
-/// What a server permits, and how it reads files.
+/// What a server permits.
 #[derive(Clone, Copy)]
 pub struct Settings {
     /// Refuses all changes, even if the token allows them.
     pub is_read_only: bool,
     /// Which tools need a person's approval.
     pub approval: Approval,
-    /// Reads and writes definitions.
-    pub files: Files,
-}
-
-/// The format of definition files, which belongs to the command line.
-#[derive(Clone, Copy)]
-pub struct Files {
-    /// Reads and checks a definition in TOML, YAML or JSON.
-    pub definition: fn(&str) -> Result<Definition, ErrorBody>,
-    /// Reads and checks a job from an object with the keys of such a file.
-    pub job: fn(&Value) -> Result<JobRequest, ErrorBody>,
-    /// Writes a definition in TOML.
-    pub toml: fn(&Definition) -> String,
-    /// Lists the keys that differ between the previous version, if there is one, and the next.
-    pub changes: fn(Option<&Definition>, &Definition) -> Vec<String>,
 }

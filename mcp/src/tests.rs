@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::message::{CAPABILITIES_KEY, CURRENT, VERSION_KEY};
 use crate::stdio::LINE_BYTES_MAX;
-use crate::{Files, Settings, serve};
+use crate::{Settings, serve};
 
 struct Recorder {
     role: TokenRole,
@@ -47,14 +47,8 @@ impl Cluster for Recorder {
 
 impl Trial {
     fn new(role: TokenRole, approval: Approval) -> Self {
-        let files = Files {
-            definition: |_| Err(ErrorBody::new(ErrorCode::InvalidRequest, "no definition")),
-            job: |_| Ok(JobRequest::new(["true"])),
-            toml: |_| String::new(),
-            changes: |_, _| Vec::new(),
-        };
         let cluster = Arc::new(Recorder { role, changes: Mutex::default() });
-        Self { cluster, settings: Settings { is_read_only: false, approval, files } }
+        Self { cluster, settings: Settings { is_read_only: false, approval } }
     }
 
     async fn send(&self, input: &[u8]) -> Vec<Value> {

@@ -1,6 +1,6 @@
 //! The client plane of a node: requests become commands where the node leads, and are passed on or sent away elsewhere.
 
-use quorla_actors::calendar::Calendar;
+use quorla_calendar::Calendar;
 use quorla_ledger::{
     Command, Records, Refusal, array, codec,
     command::{

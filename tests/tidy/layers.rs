@@ -23,6 +23,13 @@ const LAYERS: &[Layer] = &[
         may_not_name: &[],
         may_not_reach: &["tokio", "rand", "openraft", "rocksdb", "quinn", "tracing", "futures", "libc", "rustix"],
     },
+    Layer { name: "quorla-calendar", sees: &["quorla-api"], may_not_name: &[], may_not_reach: &["tokio", "rocksdb"] },
+    Layer {
+        name: "quorla-definitions",
+        sees: &["quorla-api", "quorla-calendar"],
+        may_not_name: &[],
+        may_not_reach: &["tokio", "rocksdb", "clap"],
+    },
     Layer {
         name: "quorla-ledger",
         sees: &["quorla-api"],
@@ -45,7 +52,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "quorla-actors",
-        sees: &["quorla-api", "quorla-ledger", "quorla-platform"],
+        sees: &["quorla-api", "quorla-calendar", "quorla-ledger", "quorla-platform"],
         may_not_name: &["rocksdb", "openraft", "bincode"],
         may_not_reach: &["rocksdb", "openraft", "quinn", "axum"],
     },
@@ -63,19 +70,27 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "quorla-mcp",
-        sees: &["quorla-client", "quorla-console"],
+        sees: &["quorla-definitions", "quorla-client", "quorla-console"],
         may_not_name: &["quinn", "bincode"],
         may_not_reach: &["rocksdb", "openraft", "ractor", "quorla-ledger"],
     },
     Layer {
         name: "quorla-node",
-        sees: &["quorla-api", "quorla-ledger", "quorla-platform", "quorla-consensus", "quorla-actors", "quorla-client"],
+        sees: &[
+            "quorla-api",
+            "quorla-calendar",
+            "quorla-ledger",
+            "quorla-platform",
+            "quorla-consensus",
+            "quorla-actors",
+            "quorla-client",
+        ],
         may_not_name: &["rocksdb", "openraft", "bincode"],
         may_not_reach: &[],
     },
     Layer {
         name: "quorla-cli",
-        sees: &["quorla-client", "quorla-console", "quorla-mcp", "quorla-node", "quorla-actors"],
+        sees: &["quorla-definitions", "quorla-client", "quorla-console", "quorla-mcp", "quorla-node", "quorla-actors"],
         may_not_name: &["quinn", "rocksdb", "openraft", "bincode"],
         may_not_reach: &[],
     },

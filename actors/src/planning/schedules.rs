@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use quorla_api::{Missed, Schedule};
+use quorla_calendar::{Calendar, CalendarError};
 use quorla_ledger::{
     codec,
     command::{Command, DefinitionCommand, Due},
@@ -15,8 +16,6 @@ use quorla_ledger::{
     tables,
     units::Millis,
 };
-
-use crate::calendar::{Calendar, CalendarError};
 
 /// A due time counts as missed only if the leader is later than this. A change of the leader or a restart is no outage.
 const MISSED_AFTER: Millis = Millis(60_000);

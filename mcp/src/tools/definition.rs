@@ -3,6 +3,7 @@
 use quorla_client::{
     ApplyDefinition, DefinitionApplied, DefinitionReply, DefinitionRequest, ErrorBody, ErrorCode, Reply, Request,
 };
+use quorla_definitions::{as_toml, changes, read_definition};
 use serde_json::json;
 
 use super::{CURSOR, Call, Effect, KEY, Outcome, Tool};
@@ -45,7 +46,7 @@ async fn read(call: &Call<'_>) -> Outcome {
     if let Some(name) = arguments.text("name") {
         let request = Request::Definition(DefinitionRequest::Info { name, version: None, read: READ });
         let view = ask!(caller, request, Reply::Definition(DefinitionReply::Info(view)) => view);
-        let text = (caller.settings.files.toml)(&view.definition);
+        let text = as_toml(&view.definition);
         // A text that is cut could still be valid, and replace the whole definition.
         if escaped(&json!(text)).len() > TEXT_BYTES_MAX {
             let message = format!("read a definition: it is longer than {TEXT_BYTES_MAX} bytes");
@@ -77,8 +78,9 @@ async fn read(call: &Call<'_>) -> Outcome {
 
 async fn apply(call: &Call<'_>) -> Outcome {
     let Call { caller, arguments, .. } = call;
-    let files = caller.settings.files;
-    let definition = (files.definition)(arguments.required("text"))?;
+    let definition = read_definition(arguments.required("text").as_bytes(), None)
+        .map_err(|mistake| ErrorBody::new(mistake.code, format!("read the definition: {mistake}")))?
+        .definition;
     let request = |dry_run: bool| {
         Request::Definition(DefinitionRequest::Apply(Box::new(ApplyDefinition {
             request_id: caller.draw_request_id(),
@@ -89,7 +91,8 @@ async fn apply(call: &Call<'_>) -> Outcome {
     };
     // The dry run tells the person who approves what is replaced.
     let mut applied = ask!(caller, request(true), Reply::Definition(DefinitionReply::Applied(applied)) => applied);
-    let changes = if applied.changed { (files.changes)(applied.previous.as_ref(), &definition) } else { Vec::new() };
+    let changes = if applied.changed { changes(applied.previous.as_ref(), &definition) } else { Vec::new() };
+    let changes: Vec<String> = changes.iter().map(ToString::to_string).collect();
     let is_dry_run = arguments.flag("dry_run");
     if !is_dry_run {
         let reply = call.change(request(false), json!({"definition": definition.name, "changes": changes})).await?;

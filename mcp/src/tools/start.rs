@@ -4,6 +4,7 @@ use quorla_client::{
     DefinitionReply, DefinitionRequest, ErrorBody, JobRequest, Payload, Reply, Request, Retry, RetryRun, StartRun,
     Submit,
 };
+use quorla_definitions::{Mistake, read_job};
 use serde_json::{Value, json};
 
 use super::{Call, Effect, KEY, Outcome, Tool, WAIT_SECONDS_MAX, identity};
@@ -99,12 +100,18 @@ fn job(call: &Call<'_>) -> Result<JobRequest, ErrorBody> {
         Value::String(text) => Some(text.clone()),
         input => Some(input.to_string()),
     };
-    let mut job = (call.caller.settings.files.job)(&keys.into())?;
+    let mut job = read_job(&keys.into()).map_err(refusal)?;
     if let Some(input) = input.filter(|_| job.stdin.is_empty() || !arguments.value("input").is_null()) {
         job.stdin = input.as_str().into();
     }
     job.idempotency_key = call.key();
     job.check().map(|()| job)
+}
+
+/// Leaves out the line, because the assistant has sent no file.
+fn refusal(Mistake { place, reason, code }: Mistake) -> ErrorBody {
+    let key = place.filter(|place| !place.key.is_empty()).map(|place| format!("{}: ", place.key));
+    ErrorBody::new(code, format!("read the job: {}{reason}", key.unwrap_or_default()))
 }
 
 async fn retry(call: &Call<'_>) -> Outcome {

@@ -8,7 +8,7 @@ pub(super) mod run;
 mod template;
 mod view;
 
-use quorla_actors::calendar::Calendar;
+use quorla_calendar::Calendar;
 use quorla_client::{
     ApplyDefinition, ChangeDefinition, ClusterEvent, DefinitionApplied, DefinitionChange, DefinitionReply,
     DefinitionRequest, ErrorBody, ErrorCode, JobId, Payload, PublishEvent, ReadLevel, Reply, RetryRun, Schedule,

@@ -8,6 +8,7 @@ use std::{
 };
 
 use quorla_api::{Missed, Noted, Schedule, SkipReason, Times, Trigger};
+use quorla_calendar::Calendar;
 use quorla_ledger::{
     Defect, Ledger,
     definition::NoteRecord,
@@ -16,7 +17,6 @@ use quorla_ledger::{
 };
 
 use super::{Planner, Retention, World};
-use crate::calendar::Calendar;
 
 /// 2024-01-01T00:00Z.
 const START_MS: u64 = 1_704_067_200_000;

@@ -10,8 +10,8 @@ use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
 use super::Source;
-use crate::apply::mistake::Mistake;
-use crate::apply::tree::{Kind, Node};
+use crate::mistake::Mistake;
+use crate::tree::{Kind, Node};
 
 pub(super) fn parse(source: &Source<'_>) -> Result<Node, Mistake> {
     let cursor = Cursor { source, taken: Cell::new(0) };

@@ -6,24 +6,29 @@ mod yaml;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorla_client::limits::{DEFINITION_FILE_BYTES_MAX, DEFINITION_FILE_DEPTH_MAX};
-use quorla_client::{ErrorCode, text};
+use quorla_api::limits::{DEFINITION_FILE_BYTES_MAX, DEFINITION_FILE_DEPTH_MAX};
+use quorla_api::{ErrorCode, text};
 use serde_json::{Number, Value};
 use toml::de::{DeTable, DeValue};
 
-use super::mistake::{Mistake, Place, shortened};
-use super::tree::{Kind, Node};
+use crate::mistake::{Mistake, Place, shortened};
+use crate::tree::{Kind, Node};
 
+/// The syntax of a file. The keys are the same in all three.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Format {
+pub enum Format {
+    /// `.toml`
     Toml,
+    /// `.yaml` or `.yml`
     Yaml,
+    /// `.json`
     Json,
 }
 
 impl Format {
     /// The format that the extension of a file names.
-    pub(super) fn of_path(path: &Path) -> Option<Self> {
+    #[must_use]
+    pub fn of_path(path: &Path) -> Option<Self> {
         match path.extension()?.to_str()?.to_ascii_lowercase().as_str() {
             "toml" => Some(Self::Toml),
             "yaml" | "yml" => Some(Self::Yaml),
@@ -53,7 +58,7 @@ impl Format {
 }
 
 /// Parses a file. Without a format, its content decides.
-pub(super) fn parse(saved: &[u8], format: Option<Format>) -> Result<Node, Mistake> {
+pub(crate) fn parse(saved: &[u8], format: Option<Format>) -> Result<Node, Mistake> {
     let text = decode(saved)?;
     let source = Source::new(&text, format.unwrap_or_else(|| Format::of_text(&text)));
     let root = match source.format {

@@ -3,22 +3,21 @@
 
 use std::collections::BTreeMap;
 
-use quorla_client::{Backoff, JobRequest};
+use quorla_api::{Backoff, JobRequest};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
-use super::keys::{self, BACKOFF, BACKOFF_PARTS, FLAGS, Form};
-use super::mistake::{Mistake, Place};
-use super::tree::Entry;
-use crate::job::{backoff, call};
-use crate::output;
+use crate::keys::{self, BACKOFF, BACKOFF_PARTS, FLAGS, Form};
+use crate::mistake::{Mistake, Place};
+use crate::tree::Entry;
+use crate::value::{backoff, exact_span};
 
 /// The fields that say what a job runs.
-pub(super) const PROGRAM: [&str; 2] = ["command", "function"];
+pub(crate) const PROGRAM: [&str; 2] = ["command", "function"];
 
 /// By the name of the field, such as `queue`, `retry.attempts_max` or `env.LANG`.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Settings(BTreeMap<String, Setting>);
+pub(crate) struct Settings(BTreeMap<String, Setting>);
 
 #[derive(Clone, Debug)]
 struct Setting {
@@ -29,7 +28,7 @@ struct Setting {
 
 impl Settings {
     /// Adds the keys of a table, except for `others`, which are not about a job.
-    pub(super) fn read(mut self, table: &Entry<'_>, others: &[&str]) -> Result<Self, Mistake> {
+    pub(crate) fn read(mut self, table: &Entry<'_>, others: &[&str]) -> Result<Self, Mistake> {
         let mut known = others.to_vec();
         known.extend(keys::all().collect::<Vec<_>>());
         table.check_keys(&known)?;
@@ -51,17 +50,17 @@ impl Settings {
     }
 
     /// Those whose field, or whose group of fields, is among these.
-    pub(super) fn only(&self, fields: &[&str]) -> Self {
+    pub(crate) fn only(&self, fields: &[&str]) -> Self {
         self.filtered(|field, _| is_among(field, fields))
     }
 
     /// The opposite of [`Self::only`].
-    pub(super) fn without(&self, fields: &[&str]) -> Self {
+    pub(crate) fn without(&self, fields: &[&str]) -> Self {
         self.filtered(|field, _| !is_among(field, fields))
     }
 
     /// Those that a function can have. For example, it has no `env`.
-    pub(super) fn for_functions(&self) -> Self {
+    pub(crate) fn for_functions(&self) -> Self {
         let function = json!({"name": "any"});
         self.filtered(|field, value| {
             BACKOFF_PARTS.contains(&field)
@@ -70,23 +69,23 @@ impl Settings {
     }
 
     /// Adds the defaults for all fields that are not set.
-    pub(super) fn or(mut self, defaults: &Self) -> Self {
+    pub(crate) fn or(mut self, defaults: &Self) -> Self {
         let missing = defaults.filtered(|field, _| self.overlapping(field).is_none());
         self.0.extend(missing.0);
         self
     }
 
-    pub(super) fn is_function(&self) -> bool {
+    pub(crate) fn is_function(&self) -> bool {
         self.0.get("function").is_some_and(|setting| !setting.value.is_null())
     }
 
     /// Where a field, or a member of this group, is set.
-    pub(super) fn place_of(&self, field: &str) -> Option<Place> {
+    pub(crate) fn place_of(&self, field: &str) -> Option<Place> {
         self.0.iter().find(|(name, _)| is_among(name, &[field])).map(|(_, setting)| setting.place.clone())
     }
 
     /// Builds and checks the job. It need not have a command or a function.
-    pub(super) fn job(&self) -> Result<JobRequest, Mistake> {
+    pub(crate) fn job(&self) -> Result<JobRequest, Mistake> {
         self.check_input()?;
         let whole = self.with_backoff()?;
         let mut ordered: Vec<_> = whole.0.iter().collect();
@@ -149,11 +148,8 @@ impl Settings {
         let (Backoff::Exponential { base_ms, .. } | Backoff::Fixed { delay_ms: base_ms }) = Backoff::default();
         let base_ms = ms(first).unwrap_or(base_ms);
         let joined = backoff(base_ms, ms(longest))
-            .map_err(|_| place.wrong(format!("it is less than `backoff`, which is {}", keys::exact_span(base_ms))))?;
-        whole.0.insert(
-            BACKOFF.to_owned(),
-            Setting { value: output::json(&joined), form: Form::Json, place: place.clone() },
-        );
+            .ok_or_else(|| place.wrong(format!("it is less than `backoff`, which is {}", exact_span(base_ms))))?;
+        whole.0.insert(BACKOFF.to_owned(), Setting { value: json!(joined), form: Form::Json, place: place.clone() });
         Ok(whole)
     }
 
@@ -175,19 +171,20 @@ impl Settings {
     }
 }
 
-pub(super) const fn has_program(job: &JobRequest) -> bool {
+pub(crate) const fn has_program(job: &JobRequest) -> bool {
     !job.command.is_empty() || job.function.is_some()
 }
 
-pub(super) fn is_json(text: &str) -> bool {
+pub(crate) fn is_json(text: &str) -> bool {
     serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
 /// What the fields of this job are if no key sets them. As with flags, a function has more room for its result.
-pub(super) fn defaults_of(job: &JobRequest) -> JobRequest {
+pub(crate) fn defaults_of(job: &JobRequest) -> JobRequest {
     let mut defaults = JobRequest::new(Vec::<String>::new());
     if let Some(function) = &job.function {
-        defaults.output_tail_bytes = call::of(function.clone(), Vec::new()).output_tail_bytes;
+        let call = JobRequest::call(&function.name, &()).expect("null is valid JSON");
+        defaults.output_tail_bytes = call.output_tail_bytes;
     }
     defaults
 }

@@ -1,18 +1,18 @@
 //! Reads `on`: the schedule, webhook or event that starts a definition.
 
-use quorla_actors::calendar::Calendar;
-use quorla_client::{Hook, Schedule, Times, Trigger};
+use quorla_api::{Hook, Schedule, Times, Trigger};
+use quorla_calendar::Calendar;
 
-use super::mistake::Mistake;
-use super::tree::Entry;
-use crate::job::span_ms;
+use crate::mistake::Mistake;
+use crate::tree::Entry;
+use crate::value::span_ms;
 
 /// `on` has exactly one of these keys.
-pub(super) const KINDS: [&str; 5] = ["schedule", "every", "at", "hook", "event"];
-pub(super) const OF_SCHEDULES: [&str; 2] = ["timezone", "missed"];
+pub(crate) const KINDS: [&str; 5] = ["schedule", "every", "at", "hook", "event"];
+pub(crate) const OF_SCHEDULES: [&str; 2] = ["timezone", "missed"];
 const OF_HOOKS: [&str; 1] = ["secret"];
 
-pub(super) fn read(on: &Entry<'_>) -> Result<Trigger, Mistake> {
+pub(crate) fn read(on: &Entry<'_>) -> Result<Trigger, Mistake> {
     if !on.is_table() {
         return Err(on.expected(&format!("a table with one of {}", KINDS.join(", "))));
     }

@@ -2,26 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use quorla_client::{Backoff, Definition, DefinitionStep, JobRequest, Missed, ResultTest, Times, Trigger, When};
+use quorla_api::{Backoff, Definition, DefinitionStep, JobRequest, Missed, ResultTest, Times, Trigger, When};
 use serde_json::{Value, json};
 
-use super::keys::{self, BACKOFF, BACKOFF_PARTS, FLAGS, Form, exact_span};
-use super::settings::{defaults_of, is_json};
-use super::tree::{Kind, Node};
-use crate::job::backoff;
+use crate::keys::{self, BACKOFF, BACKOFF_PARTS, FLAGS, Form};
+use crate::settings::{defaults_of, is_json};
+use crate::tree::{Kind, Node};
+use crate::value::{backoff, exact_span};
 
 /// Keys and their values, in the order in which they are written.
-pub(super) type Pairs = Vec<(String, Node)>;
+pub(crate) type Pairs = Vec<(String, Node)>;
 
 /// The keys of a definition.
-pub(super) struct Written {
-    pub(super) top: Pairs,
+pub(crate) struct Written {
+    pub(crate) top: Pairs,
     /// The name of each step, and its other keys.
-    pub(super) steps: Vec<(String, Pairs)>,
+    pub(crate) steps: Vec<(String, Pairs)>,
 }
 
 /// The definition as a TOML file. The text has no control characters other than line feeds.
-pub(crate) fn as_toml(definition: &Definition) -> String {
+#[must_use]
+pub fn as_toml(definition: &Definition) -> String {
     let lines = |pairs: &Pairs| pairs.iter().map(|pair| assignment(pair) + "\n").collect::<String>();
     let Written { top, steps } = Written::of(definition);
     let steps = steps.iter().map(|(name, pairs)| format!("\n[[steps]]\nname = {}\n{}", quoted(name), lines(pairs)));
@@ -29,7 +30,7 @@ pub(crate) fn as_toml(definition: &Definition) -> String {
 }
 
 impl Written {
-    pub(super) fn of(definition: &Definition) -> Self {
+    pub(crate) fn of(definition: &Definition) -> Self {
         let Definition { name, on, job, steps } = definition;
         let mut top = pairs([("name", json!(name))]);
         top.extend(on.as_ref().map(|on| table("on", trigger(on))));
@@ -46,7 +47,7 @@ impl Written {
 }
 
 /// A value in TOML, on one line.
-pub(super) fn inline(node: &Node) -> String {
+pub(crate) fn inline(node: &Node) -> String {
     match &node.kind {
         Kind::Null => unreachable!("null is a default, and defaults are not written"),
         Kind::Text(text) => quoted(text),
@@ -57,7 +58,7 @@ pub(super) fn inline(node: &Node) -> String {
 }
 
 /// A key in TOML.
-pub(super) fn key(name: &str) -> String {
+pub(crate) fn key(name: &str) -> String {
     let is_bare = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
     if is_bare { name.to_owned() } else { quoted(name) }
 }
@@ -177,7 +178,7 @@ fn split_backoff(fields: &mut BTreeMap<String, Value>, whole: Backoff) {
         Backoff::Fixed { delay_ms } => [delay_ms, delay_ms],
         Backoff::Exponential { base_ms, delay_ms_max } => [base_ms, delay_ms_max],
     };
-    let is_exact = |parts: &&[u64]| backoff(parts[0], parts.get(1).copied()).is_ok_and(|joined| joined == whole);
+    let is_exact = |parts: &&[u64]| backoff(parts[0], parts.get(1).copied()) == Some(whole);
     if let Some(needed) = [&parts[..1], &parts[..]].into_iter().find(is_exact)
         && fields.remove(BACKOFF).is_some()
     {

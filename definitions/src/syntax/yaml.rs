@@ -4,14 +4,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorla_client::ErrorCode;
-use quorla_client::limits::DEFINITION_FILE_BYTES_MAX;
+use quorla_api::ErrorCode;
+use quorla_api::limits::DEFINITION_FILE_BYTES_MAX;
 use serde_json::Number;
 use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, Span, StrInput};
 
 use super::{Source, check_depth, odd_character};
-use crate::apply::mistake::{Mistake, Place, shortened};
-use crate::apply::tree::{Kind, Node};
+use crate::mistake::{Mistake, Place, shortened};
+use crate::tree::{Kind, Node};
 
 pub(super) fn parse(source: &Source<'_>) -> Result<Node, Mistake> {
     let mut options = Options::default();

@@ -1,6 +1,7 @@
 //! The due times of a schedule, in milliseconds since 1970 (R57).
 //!
 //! Reads no clock, and uses only the time zone data that is built into the program, so that all nodes of one version agree.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod cron;
 mod zone;
@@ -90,14 +91,16 @@ impl Calendar {
     ///
     /// R56: a leader with other time zone data may have stored it. Then it stands for the nearest due time of this calendar,
     /// which must not get a second run.
-    pub(crate) fn following(&self, due_ms: u64) -> Option<u64> {
+    #[must_use]
+    pub fn following(&self, due_ms: u64) -> Option<u64> {
         let next = self.next_after(due_ms)?;
         let mirrored = due_ms.saturating_sub(next - due_ms);
         if self.next_after(mirrored) == Some(next) { self.next_after(next) } else { Some(next) }
     }
 
     /// The last due time in `first_ms..=until_ms`, where `first_ms` is a due time. Does not visit those in between.
-    pub(crate) fn last_between(&self, first_ms: u64, until_ms: u64) -> u64 {
+    #[must_use]
+    pub fn last_between(&self, first_ms: u64, until_ms: u64) -> u64 {
         if let Rule::Every { interval_ms } = self.rule {
             return until_ms - (until_ms - first_ms) % interval_ms;
         }

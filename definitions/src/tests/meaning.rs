@@ -1,14 +1,12 @@
 //! What valid files mean.
 
-use clap::{Args as _, FromArgMatches as _};
-use quorla_client::{
+use quorla_api::{
     Backoff, Condition, Definition, DefinitionStep, Hook, HookScheme, JobRequest, Missed, ResultTest, Schedule,
     StepTasks, Times, Trigger, When,
 };
 
 use super::{BUILD, NIGHTLY, accepted};
-use crate::apply::{as_toml, changes, relative_program};
-use crate::job::RequestFlags;
+use crate::{as_toml, changes};
 
 #[test]
 fn a_pipeline_and_a_webhook_are_read() {
@@ -27,34 +25,6 @@ fn a_pipeline_and_a_webhook_are_read() {
     let job = JobRequest { notify: Some("https://ci.example.com/done".into()), ..JobRequest::new(["/srv/build.sh"]) };
     let hook = Hook { scheme: HookScheme::Github, secret: "github".into() };
     assert_eq!(accepted(BUILD), Definition::new("build", job).on(Trigger::Hook(hook)));
-}
-
-/// A new flag fails this test until it is a key too.
-#[test]
-fn each_flag_of_a_job_is_a_key_with_the_same_meaning() {
-    let values = ["7", "7s", "7KiB", "7MiB", "0.25", "/srv", "never", "usr1", "gpu=2", "https://example.com/"];
-    let flags = RequestFlags::augment_args(clap::Command::new("submit"));
-    let names = flags.get_arguments().filter_map(clap::Arg::get_long);
-    for flag in names.filter(|flag| !["name", "delay", "idempotency-key"].contains(flag)) {
-        let job_with = |value: &str| {
-            let matches = flags.clone().try_get_matches_from(["submit", &format!("--{flag}"), value]).ok()?;
-            let job = RequestFlags::from_arg_matches(&matches).unwrap().request(vec!["true".into()], 0).ok()?;
-            job.check().is_ok().then_some(job)
-        };
-        let is_table = ["env", "label", "secret", "resource"].contains(&flag);
-        let fitting: &[&str] = match flag {
-            "working-directory" => &["/srv"],
-            _ if is_table => &["gpu=2"],
-            _ => &values,
-        };
-        let jobs: Vec<_> = fitting.iter().filter_map(|value| Some((*value, job_with(value)?))).collect();
-        assert!(!jobs.is_empty(), "--{flag} accepts none of the values");
-        for (value, job) in jobs {
-            let value = if is_table { "{gpu: 2}" } else { value };
-            let text = format!("name: a\ncommand: [true]\n{}: {value}", flag.replace('-', "_"));
-            assert_eq!(accepted(&text).job, job, "{text}");
-        }
-    }
 }
 
 #[test]
@@ -147,14 +117,7 @@ fn changes_are_listed_by_key_and_steps_by_name() {
     let old = accepted("name: a\nkey: k\nsteps: [{name: b, command: [x], env: {A: 1, B: 2}}, {name: c, command: [y]}]");
     let new =
         accepted("name: a\nsteps: [{name: c, command: [y], attempts: 2}, {name: b, command: [x], env: {A: 1, B: 3}}]");
-    let lines: Vec<String> = changes::between(Some(&old), &new).iter().map(ToString::to_string).collect();
+    let lines: Vec<String> = changes(Some(&old), &new).iter().map(ToString::to_string).collect();
     let order = r#"~ steps = ["b", "c"] -> ["c", "b"]"#;
     assert_eq!(lines, [order, "+ steps.c.attempts = 2", r#"~ steps.b.env.B = "2" -> "3""#, r#"- key = "k""#]);
-}
-
-#[test]
-fn a_relative_program_without_a_directory_gets_a_warning() {
-    let warns = |keys: &str| relative_program(&accepted(&format!("name: a\n{keys}"))).is_some();
-    assert!(warns("command: [./x]") && warns("steps: [{name: b, command: [bin/x]}]"));
-    assert!(!warns("command: [x]") && !warns("command: [./x]\nworking_directory: /srv"));
 }

@@ -1,28 +1,12 @@
-//! Random definitions, and randomly damaged files. `PROPTEST_RNG_SEED` replaces the seed.
+//! Random definitions, and randomly damaged files.
 
-use proptest::prelude::{ProptestConfig, Strategy, any, prop};
+use proptest::prelude::{Strategy, any, prop};
 use proptest::sample::{Index, select};
-use proptest::test_runner::{RngSeed, TestRunner};
-use quorla_client::{Definition, DefinitionStep, JobRequest};
+use quorla_api::{Definition, DefinitionStep, JobRequest};
 use serde_json::{Value, json};
 
-use super::{BUILD, NIGHTLY, REFERENCE, accepted, blocks};
-use crate::apply::{as_toml, changes, read};
-
-const SEED: u64 = 20_270_131;
-
-fn for_all<S: Strategy>(cases: u32, strategy: &S, check: impl Fn(S::Value)) {
-    let mut config = ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() };
-    if config.rng_seed == RngSeed::Random {
-        config.rng_seed = RngSeed::Fixed(SEED);
-    }
-    println!("seed: {:?}", config.rng_seed);
-    let outcome = TestRunner::new(config).run(strategy, |value| {
-        check(value);
-        Ok(())
-    });
-    outcome.unwrap();
-}
+use super::{BUILD, NIGHTLY, REFERENCE, accepted, blocks, for_all};
+use crate::{as_toml, changes, read_definition};
 
 /// Values for a field of a definition's JSON. Other fields take text or numbers.
 fn values(field: &str, text: &str, number: u64) -> Value {
@@ -126,14 +110,14 @@ fn a_damaged_file_is_refused_or_read_but_never_panics() {
             saved.splice(at..saved.len().min(at + removed), piece.iter().copied());
         }
         let lines = 1..=saved.split(|byte| b"\r\n".contains(byte)).count();
-        match read::definition(&saved, None).map(|parsed| parsed.definition) {
+        match read_definition(&saved, None).map(|parsed| parsed.definition) {
             Err(mistake) => {
                 assert!(mistake.place.as_ref().is_none_or(|place| lines.contains(&place.line)), "{mistake}")
             }
             Ok(damaged) => {
                 let original = accepted(sample);
                 assert_eq!(accepted(&as_toml(&damaged)), damaged);
-                assert_eq!(changes::between(Some(&original), &damaged).is_empty(), original == damaged);
+                assert_eq!(changes(Some(&original), &damaged).is_empty(), original == damaged);
             }
         }
     });

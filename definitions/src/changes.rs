@@ -3,22 +3,23 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use quorla_client::Definition;
+use quorla_api::Definition;
 use serde_json::{Value, json};
 
-use super::tree::{Kind, Node};
-use super::write::{Pairs, Written, inline, key};
+use crate::tree::{Kind, Node};
+use crate::write::{Pairs, Written, inline, key};
 
 /// A key that is added, changed or removed. A key that is missing on one side has its default there.
 #[derive(Debug)]
-pub(super) struct Change {
+pub struct Change {
     key: String,
     from: Option<Node>,
     to: Option<Node>,
 }
 
 /// The added and changed keys in the order of the new version, and then the removed ones.
-pub(super) fn between(previous: Option<&Definition>, next: &Definition) -> Vec<Change> {
+#[must_use]
+pub fn changes(previous: Option<&Definition>, next: &Definition) -> Vec<Change> {
     let mut old: BTreeMap<String, Node> = previous.into_iter().flat_map(flat_keys).collect();
     let mut changes = Vec::new();
     for (key, to) in flat_keys(next) {
@@ -32,7 +33,9 @@ pub(super) fn between(previous: Option<&Definition>, next: &Definition) -> Vec<C
 }
 
 impl Change {
-    pub(super) fn json(&self) -> Value {
+    /// As an object with `key`, `from` and `to`.
+    #[must_use]
+    pub fn json(&self) -> Value {
         json!({"key": self.key, "from": self.from.as_ref().map(Node::json), "to": self.to.as_ref().map(Node::json)})
     }
 }

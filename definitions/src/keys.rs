@@ -3,28 +3,27 @@
 
 use std::sync::LazyLock;
 
-use clap::ValueEnum;
-use quorla_client::{Constraint, JobRequest, KillSignal, Restart, amount};
+use quorla_api::{Constraint, JobRequest};
 use serde::Serialize;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
-use super::mistake::Mistake;
-use super::tree::{Entry, Kind};
-use crate::function::function;
-use crate::job::{RestartName, SignalName, bytes, cpu_milli, memory_bytes, span_ms};
-use crate::output::json;
+use crate::mistake::Mistake;
+use crate::tree::{Entry, Kind};
+use crate::value::{
+    RESTARTS, SIGNALS, bytes, choice, cpu_milli, exact_size, exact_span, function, function_name, memory_bytes, span_ms,
+};
 
 /// A key that is not written as in JSON.
-pub(super) struct Flag {
-    pub(super) key: &'static str,
+pub(crate) struct Flag {
+    pub(crate) key: &'static str,
     /// The field that it sets. A dot separates a group from its member.
-    pub(super) field: &'static str,
-    pub(super) form: Form,
+    pub(crate) field: &'static str,
+    pub(crate) form: Form,
 }
 
 /// How the value of a key is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
+pub(crate) enum Form {
     Json,
     Duration,
     Size,
@@ -40,11 +39,12 @@ pub(super) enum Form {
 }
 
 /// The field that `backoff` and `backoff_max` set together, and the names that they have until both are known.
-pub(super) const BACKOFF: &str = "retry.backoff";
-pub(super) const BACKOFF_PARTS: [&str; 2] = ["backoff", "backoff_max"];
+pub(crate) const BACKOFF: &str = "retry.backoff";
+pub(crate) const BACKOFF_PARTS: [&str; 2] = ["backoff", "backoff_max"];
 
-/// A test compares these with the flags. Printed files have them in this order, and use the first key of each field.
-pub(super) const FLAGS: &[Flag] = &[
+/// Printed files have them in this order, and use the first key of each field. A test of the command line compares them
+/// with its flags.
+pub(crate) const FLAGS: &[Flag] = &[
     flag("command", "command", Form::Words),
     flag("function", "function", Form::Function),
     flag("input", "stdin", Form::Input),
@@ -84,23 +84,23 @@ const fn flag(key: &'static str, field: &'static str, form: Form) -> Flag {
 }
 
 /// All keys of a job.
-pub(super) fn all() -> impl Iterator<Item = &'static str> {
+pub(crate) fn all() -> impl Iterator<Item = &'static str> {
     FLAGS.iter().map(|flag| flag.key).chain(FIELDS.keys().map(String::as_str))
 }
 
 /// The members of a group of fields, such as `retry`. It is empty if users choose their names, as in `env`. `None` for other
 /// fields.
-pub(super) fn members(field: &str) -> Option<Vec<&'static str>> {
+pub(crate) fn members(field: &str) -> Option<Vec<&'static str>> {
     FIELDS.get(field)?.as_object().map(|group| group.keys().map(String::as_str).collect())
 }
 
-pub(super) fn fields(job: &JobRequest) -> Map<String, Value> {
-    serde_json::from_value(json(job)).expect("a job is an object in JSON")
+pub(crate) fn fields(job: &JobRequest) -> Map<String, Value> {
+    serde_json::from_value(json!(job)).expect("a job is an object in JSON")
 }
 
 impl Form {
     /// The value in the JSON of a job.
-    pub(super) fn read(self, entry: &Entry<'_>) -> Result<Value, Mistake> {
+    pub(crate) fn read(self, entry: &Entry<'_>) -> Result<Value, Mistake> {
         let constraint = |item: &Entry<'_>| match item.is_table() {
             true => item.read::<Constraint>(),
             false => item.parse(|text| text.parse::<Constraint>().map_err(|error| error.to_string())),
@@ -115,17 +115,17 @@ impl Form {
             (Self::Words, Kind::List(_)) => entry.items().iter().map(Entry::text).collect(),
             (Self::Words, _) => Err(entry.expected(r#"a list of words, such as ["sh", "-c", "make all"]"#)),
             (Self::Function, Kind::Table(_)) => Ok(entry.node.json_of_texts()),
-            (Self::Function, _) => entry.parse(function).map(|function| json(&function)),
-            (Self::Constraints, _) => entry.items().iter().map(|item| constraint(item).map(|one| json(&one))).collect(),
+            (Self::Function, _) => entry.parse(function).map(|function| json!(function)),
+            (Self::Constraints, _) => entry.items().iter().map(|item| constraint(item).map(|one| json!(one))).collect(),
             (Self::Input, Kind::Text(text)) => Ok(text.as_str().into()),
             (Self::Input, _) => Ok(entry.node.json_text().into()),
-            (Self::Signal, _) => choice::<SignalName, KillSignal>(entry),
-            (Self::Restart, _) => choice::<RestartName, Restart>(entry),
+            (Self::Signal, _) => read_choice(entry, SIGNALS),
+            (Self::Restart, _) => read_choice(entry, RESTARTS),
         }
     }
 
     /// The opposite of [`Self::read`]. `None` if this form can't express the value.
-    pub(super) fn write(self, value: &Value) -> Option<Value> {
+    pub(crate) fn write(self, value: &Value) -> Option<Value> {
         let constraint = |item: &Value| {
             let read: Constraint = serde_json::from_value(item.clone()).ok()?;
             Some(read.to_string()).filter(|text| text.parse() == Ok(read))
@@ -134,15 +134,12 @@ impl Form {
             Self::Json | Self::ExitCodes | Self::Words | Self::Signal | Self::Restart => value.clone(),
             Self::Input => value.as_str()?.into(),
             Self::Duration => exact_span(value.as_u64()?).into(),
-            Self::Size | Self::Memory => {
-                let short = amount::size(value.as_u64()?).replace(' ', "");
-                if bytes(&short).ok() == value.as_u64() { short.into() } else { format!("{value}B").into() }
-            }
+            Self::Size | Self::Memory => exact_size(value.as_u64()?).into(),
             Self::Cpus => match value.as_u64()? {
                 milli if milli.is_multiple_of(1_000) => (milli / 1_000).into(),
                 milli => format!("{milli}m").into(),
             },
-            Self::Function => crate::function::named(&serde_json::from_value(value.clone()).ok()?).into(),
+            Self::Function => function_name(&serde_json::from_value(value.clone()).ok()?).into(),
             Self::Constraints => value
                 .as_array()?
                 .iter()
@@ -152,17 +149,8 @@ impl Form {
     }
 }
 
-/// A duration in the largest unit that needs no rounding.
-pub(super) fn exact_span(ms: u64) -> String {
-    let in_unit = |unit: &str| {
-        let unit_ms = amount::span_ms(&format!("1{unit}"))?;
-        (ms > 0 && ms.is_multiple_of(unit_ms)).then(|| format!("{}{unit}", ms / unit_ms))
-    };
-    ["d", "h", "m", "s"].into_iter().find_map(in_unit).unwrap_or_else(|| format!("{ms}ms"))
-}
-
 /// Reads a value that has one name as a flag, and another one in JSON.
-fn choice<Name: ValueEnum, T: From<Name> + Serialize>(entry: &Entry<'_>) -> Result<Value, Mistake> {
+fn read_choice<T: Copy + Serialize>(entry: &Entry<'_>, choices: &[(&str, T)]) -> Result<Value, Mistake> {
     let text = entry.text()?;
-    Ok(Name::from_str(&text, false).map_or_else(|_| text.into(), |name| json(&T::from(name))))
+    Ok(choice(choices, &text).map_or_else(|| text.into(), |chosen| json!(chosen)))
 }

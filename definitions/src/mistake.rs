@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use quorla_client::{ErrorBody, ErrorCode, nearest};
+use quorla_api::{ErrorBody, ErrorCode, nearest};
 
 /// How much of a key or a value a message repeats.
 const QUOTED_BYTES_MAX: usize = 80;
@@ -27,58 +27,63 @@ const SYNONYMS: [(&str, &[&str]); 7] = [
 
 /// A place in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub struct Place {
     /// Counted from 1.
-    pub(super) line: usize,
+    pub line: usize,
     /// Such as `steps.fetch.attempts`. Empty for the file as a whole.
-    pub(super) key: String,
+    pub key: String,
 }
 
+/// Why a file is refused. It displays as `line 8: steps.fetch.attempts: REASON`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Mistake {
+pub struct Mistake {
     /// `None` if the file could not be read as text.
-    pub(super) place: Option<Place>,
-    pub(super) reason: String,
-    pub(super) code: ErrorCode,
+    pub place: Option<Place>,
+    /// What is wrong, and often what to write instead.
+    pub reason: String,
+    /// The error code to report it with.
+    pub code: ErrorCode,
 }
 
 impl Place {
-    pub(super) const fn line(line: usize) -> Self {
+    pub(crate) const fn line(line: usize) -> Self {
         Self { line, key: String::new() }
     }
 
     /// The place of a key in the table that is here.
-    pub(super) fn below(&self, name: &str, line: usize) -> Self {
+    pub(crate) fn below(&self, name: &str, line: usize) -> Self {
         let dot = if self.key.is_empty() { "" } else { "." };
         Self { line, key: cut(&format!("{}{dot}{}", self.key, shortened(name).escape_debug()), 2 * QUOTED_BYTES_MAX) }
     }
 
-    pub(super) fn wrong(&self, reason: impl AsRef<str>) -> Mistake {
+    /// A mistake at this place.
+    #[must_use]
+    pub fn wrong(&self, reason: impl AsRef<str>) -> Mistake {
         Mistake { place: Some(self.clone()), ..Mistake::of_file(reason) }
     }
 
     /// A refusal by one of the checks that the cluster makes too.
-    pub(super) fn refused(&self, error: &ErrorBody) -> Mistake {
+    pub(crate) fn refused(&self, error: &ErrorBody) -> Mistake {
         let message = error.message.trim_start_matches("submit a job: ");
         let hint = error.hint.as_ref().map_or_else(String::new, |hint| format!(". {hint}"));
         self.wrong(format!("{message}{hint}")).code(error.code)
     }
 
-    pub(super) fn unknown_key(&self, name: &str, known: &[&str]) -> Mistake {
+    pub(crate) fn unknown_key(&self, name: &str, known: &[&str]) -> Mistake {
         self.wrong(format!("unknown key{}", advice(name, known))).code(ErrorCode::UnknownField)
     }
 
-    pub(super) fn unknown_value(&self, value: &str, known: &[&str]) -> Mistake {
+    pub(crate) fn unknown_value(&self, value: &str, known: &[&str]) -> Mistake {
         self.wrong(format!("unknown value {:?}{}", shortened(value), advice(value, known)))
     }
 }
 
 impl Mistake {
-    pub(super) fn of_file(reason: impl AsRef<str>) -> Self {
+    pub(crate) fn of_file(reason: impl AsRef<str>) -> Self {
         Self { place: None, reason: cut(reason.as_ref(), REASON_BYTES_MAX), code: ErrorCode::InvalidRequest }
     }
 
-    pub(super) fn code(self, code: ErrorCode) -> Self {
+    pub(crate) fn code(self, code: ErrorCode) -> Self {
         Self { code, ..self }
     }
 }
@@ -93,8 +98,10 @@ impl fmt::Display for Mistake {
     }
 }
 
+impl std::error::Error for Mistake {}
+
 /// The part of a key or a value that a message repeats.
-pub(super) fn shortened(text: &str) -> String {
+pub(crate) fn shortened(text: &str) -> String {
     cut(text, QUOTED_BYTES_MAX)
 }
 

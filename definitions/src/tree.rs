@@ -4,18 +4,18 @@
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::mistake::{Mistake, Place, shortened};
+use crate::mistake::{Mistake, Place, shortened};
 
 /// A value in a file.
 #[derive(Clone, Debug)]
-pub(super) struct Node {
+pub(crate) struct Node {
     /// Counted from 1. For a value in a table, it is the line of its key.
-    pub(super) line: usize,
-    pub(super) kind: Kind,
+    pub(crate) line: usize,
+    pub(crate) kind: Kind,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Null,
     Text(String),
     /// A number, `true` or `false`. Keys that take text get it as it was written, so that `1.10` does not become `1.1`.
@@ -30,38 +30,38 @@ pub(super) enum Kind {
 
 /// A value, with the keys that lead to it.
 #[derive(Clone, Debug)]
-pub(super) struct Entry<'a> {
+pub(crate) struct Entry<'a> {
     /// Its own key.
-    pub(super) name: &'a str,
-    pub(super) node: &'a Node,
-    pub(super) place: Place,
+    pub(crate) name: &'a str,
+    pub(crate) node: &'a Node,
+    pub(crate) place: Place,
 }
 
 impl Node {
     /// The value of a key, if this is a table.
-    pub(super) fn find(&self, key: &str) -> Option<&Self> {
+    pub(crate) fn find(&self, key: &str) -> Option<&Self> {
         let Kind::Table(pairs) = &self.kind else { return None };
         pairs.iter().find(|(name, _)| name == key).map(|(_, node)| node)
     }
 
-    pub(super) fn text(&self) -> Option<&str> {
+    pub(crate) fn text(&self) -> Option<&str> {
         match &self.kind {
             Kind::Text(text) | Kind::Literal { written: text, .. } => Some(text),
             Kind::Null | Kind::List(_) | Kind::Table(_) => None,
         }
     }
 
-    pub(super) fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         self.converted(|_, value| value.clone())
     }
 
     /// As JSON in which numbers, `true` and `false` are text.
-    pub(super) fn json_of_texts(&self) -> Value {
+    pub(crate) fn json_of_texts(&self) -> Value {
         self.converted(|written, _| written.into())
     }
 
     /// As JSON text. It keeps the order of keys, and all digits of numbers.
-    pub(super) fn json_text(&self) -> String {
+    pub(crate) fn json_text(&self) -> String {
         let pair = |(key, node): &(String, Self)| format!("{}:{}", Value::from(key.as_str()), node.json_text());
         match &self.kind {
             Kind::Literal { written, .. } if serde_json::from_str::<Value>(written).is_ok() => written.clone(),
@@ -102,38 +102,38 @@ impl From<Value> for Node {
 
 impl<'a> Entry<'a> {
     /// A whole file.
-    pub(super) fn root(node: &'a Node) -> Self {
+    pub(crate) fn root(node: &'a Node) -> Self {
         Self { name: "", node, place: Place::line(node.line) }
     }
 
     /// A value in this table or list.
-    pub(super) fn child(&self, name: &'a str, node: &'a Node) -> Self {
+    pub(crate) fn child(&self, name: &'a str, node: &'a Node) -> Self {
         Self { name, node, place: self.place.below(name, node.line) }
     }
 
     /// The value of a key of this table, unless it is missing or null.
-    pub(super) fn find(&self, key: &'a str) -> Option<Self> {
+    pub(crate) fn find(&self, key: &'a str) -> Option<Self> {
         self.node.find(key).filter(|node| !matches!(node.kind, Kind::Null)).map(|node| self.child(key, node))
     }
 
     /// The value of a key that this table must have. `purpose` says what it is for.
-    pub(super) fn require(&self, key: &'a str, purpose: &str) -> Result<Self, Mistake> {
+    pub(crate) fn require(&self, key: &'a str, purpose: &str) -> Result<Self, Mistake> {
         self.find(key).ok_or_else(|| self.place.wrong(format!("`{key}` is missing: {purpose}")))
     }
 
-    pub(super) fn entries(&self) -> Result<Vec<Self>, Mistake> {
+    pub(crate) fn entries(&self) -> Result<Vec<Self>, Mistake> {
         let Kind::Table(pairs) = &self.node.kind else { return Err(self.expected("a table of keys and values")) };
         Ok(pairs.iter().map(|(key, node)| self.child(key, node)).collect())
     }
 
     /// Checks that this is a table with no other keys than these.
-    pub(super) fn check_keys(&self, known: &[&str]) -> Result<(), Mistake> {
+    pub(crate) fn check_keys(&self, known: &[&str]) -> Result<(), Mistake> {
         let unknown = self.entries()?.into_iter().find(|entry| !known.contains(&entry.name));
         unknown.map_or(Ok(()), |entry| Err(entry.place.unknown_key(entry.name, known)))
     }
 
     /// The entry of this table that has one of these keys. There must be exactly one.
-    pub(super) fn one_of(&self, keys: &[&str]) -> Result<Self, Mistake> {
+    pub(crate) fn one_of(&self, keys: &[&str]) -> Result<Self, Mistake> {
         let mut found = self.entries()?.into_iter().filter(|entry| keys.contains(&entry.name));
         let first = found.next().ok_or_else(|| self.place.wrong(format!("it needs one of {}", keys.join(", "))))?;
         match found.next() {
@@ -143,23 +143,23 @@ impl<'a> Entry<'a> {
     }
 
     /// The items of this list. Any other value counts as a list of one.
-    pub(super) fn items(&self) -> Vec<Self> {
+    pub(crate) fn items(&self) -> Vec<Self> {
         let Kind::List(items) = &self.node.kind else { return vec![self.clone()] };
         let item =
             |node: &'a Node| Self { name: self.name, node, place: Place { line: node.line, ..self.place.clone() } };
         items.iter().map(item).collect()
     }
 
-    pub(super) const fn is_table(&self) -> bool {
+    pub(crate) const fn is_table(&self) -> bool {
         matches!(self.node.kind, Kind::Table(_))
     }
 
-    pub(super) fn text(&self) -> Result<String, Mistake> {
+    pub(crate) fn text(&self) -> Result<String, Mistake> {
         self.node.text().map(str::to_owned).ok_or_else(|| self.expected("text in quotes"))
     }
 
     /// Reads it with the parser of a flag.
-    pub(super) fn parse<T>(&self, parser: impl FnOnce(&str) -> Result<T, String>) -> Result<T, Mistake> {
+    pub(crate) fn parse<T>(&self, parser: impl FnOnce(&str) -> Result<T, String>) -> Result<T, Mistake> {
         let text = match &self.node.kind {
             // TOML can write whole numbers in ways that flags don't accept, such as 1_000.
             Kind::Literal { value, .. } if value.is_u64() => value.to_string(),
@@ -169,11 +169,11 @@ impl<'a> Entry<'a> {
     }
 
     /// Reads it as the API reads JSON.
-    pub(super) fn read<T: DeserializeOwned>(&self) -> Result<T, Mistake> {
+    pub(crate) fn read<T: DeserializeOwned>(&self) -> Result<T, Mistake> {
         serde_json::from_value(self.node.json()).map_err(|error| self.refused(&error))
     }
 
-    pub(super) fn expected(&self, wanted: &str) -> Mistake {
+    pub(crate) fn expected(&self, wanted: &str) -> Mistake {
         let found = match &self.node.kind {
             Kind::Null => "no value".to_owned(),
             Kind::Text(text) => format!("the text {:?}", shortened(text)),
@@ -186,7 +186,7 @@ impl<'a> Entry<'a> {
     }
 
     /// Puts an error of serde about this value into the words of a file.
-    pub(super) fn refused(&self, error: &serde_json::Error) -> Mistake {
+    pub(crate) fn refused(&self, error: &serde_json::Error) -> Mistake {
         let message = error.to_string();
         let Some((found, expected)) = message.rsplit_once(", expected ") else {
             return self.place.wrong(message.replace("missing field", "missing key"));

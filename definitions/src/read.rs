@@ -1,20 +1,21 @@
 //! Turns a file into a checked definition, without a cluster. docs/DEFINITION_FILES.md describes the keys.
 
-use quorla_client::limits::GRAPH_JOBS_MAX;
-use quorla_client::{
+use quorla_api::limits::GRAPH_JOBS_MAX;
+use quorla_api::{
     Condition, Definition, DefinitionFault, DefinitionStep, ErrorCode, JobRequest, ResultTest, StepTasks, nearest,
 };
+use serde_json::Value;
 
-use super::mistake::{Mistake, Place, shortened};
-use super::settings::{PROGRAM, Settings, has_program};
-use super::syntax::{self, Format};
-use super::tree::{Entry, Kind};
-use super::trigger;
-use crate::array::range;
+use crate::mistake::{Mistake, Place, shortened};
+use crate::settings::{PROGRAM, Settings, has_program};
+use crate::syntax::{self, Format};
+use crate::tree::{Entry, Kind};
+use crate::trigger;
+use crate::value::range;
 
 /// The keys that don't describe a job, at the top of a file and in a step.
-pub(super) const TOP_KEYS: [&str; 6] = ["name", "on", "steps", "tasks", "max_running", "job"];
-pub(super) const STEP_KEYS: [&str; 7] = ["name", "after", "when", "if", "tasks", "max_running", "job"];
+pub(crate) const TOP_KEYS: [&str; 6] = ["name", "on", "steps", "tasks", "max_running", "job"];
+pub(crate) const STEP_KEYS: [&str; 7] = ["name", "after", "when", "if", "tasks", "max_running", "job"];
 
 /// Fields at the top of a file that the steps don't inherit.
 const OF_RUN_ALONE: [&str; 4] = ["key", "notify", "stdin", "timeouts.job_ms"];
@@ -26,9 +27,11 @@ const TASKS_STEP: &str = "tasks";
 
 /// A definition, and where its file names it.
 #[derive(Debug)]
-pub(super) struct Parsed {
-    pub(super) definition: Definition,
-    pub(super) name_place: Place,
+pub struct Parsed {
+    /// It has passed all checks that need no cluster.
+    pub definition: Definition,
+    /// The place of the key `name`.
+    pub name_place: Place,
 }
 
 /// The top of a file or one of its steps, and the fields of its job.
@@ -37,7 +40,11 @@ struct Part<'a> {
     settings: Settings,
 }
 
-pub(super) fn definition(saved: &[u8], format: Option<Format>) -> Result<Parsed, Mistake> {
+/// Reads and checks the content of a file. Without a format, the content decides.
+///
+/// # Errors
+/// The first mistake that is found.
+pub fn read_definition(saved: &[u8], format: Option<Format>) -> Result<Parsed, Mistake> {
     let root = syntax::parse(saved, format)?;
     let top = Entry::root(&root);
     check_placement(&top, &TOP_KEYS)?;
@@ -62,6 +69,16 @@ pub(super) fn definition(saved: &[u8], format: Option<Format>) -> Result<Parsed,
     check_references(&steps, &definition)?;
     definition.check().map_err(|fault| fault.step.map_or(&run, |position| &steps[position]).locate(&fault))?;
     Ok(Parsed { definition, name_place: name.place })
+}
+
+/// Reads and checks a job from a JSON object with the keys that a job has in a file. It need not have a command or a function.
+///
+/// # Errors
+/// The first mistake that is found. Its line is always 1.
+pub fn read_job(keys: &Value) -> Result<JobRequest, Mistake> {
+    // As text, so that the bounds of a file apply.
+    let root = syntax::parse(keys.to_string().as_bytes(), Some(Format::Json))?;
+    Settings::default().read(&Entry::root(&root), &[])?.job()
 }
 
 impl<'a> Part<'a> {

@@ -1,17 +1,16 @@
 //! What is said about invalid files.
 
-use quorla_client::ErrorCode;
-use quorla_client::limits::DEFINITION_FILE_BYTES_MAX;
+use quorla_api::ErrorCode;
+use quorla_api::limits::DEFINITION_FILE_BYTES_MAX;
 use serde_json::{Value, json};
 
-use crate::apply::mistake::Mistake;
-use crate::apply::tree::Node;
-use crate::apply::{files, read, write};
-use crate::output::Output;
+use crate::mistake::Mistake;
+use crate::tree::Node;
+use crate::{read_definition, read_job, write};
 
 #[track_caller]
 fn refused(saved: impl AsRef<[u8]>) -> Mistake {
-    read::definition(saved.as_ref(), None).unwrap_err()
+    read_definition(saved.as_ref(), None).unwrap_err()
 }
 
 /// A file in all formats, with one key on each line. The keys of its second step come last.
@@ -165,21 +164,10 @@ fn sizes_are_bounded() {
 }
 
 #[test]
-fn each_wrong_file_of_a_directory_is_reported() {
-    let directory = tempfile::tempdir().unwrap();
-    let save = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
-    let read_all = || files::read_all(&[directory.path().to_owned()], &Output::new(None));
-    save("README.md", "not a definition");
-    save(".hidden.toml", "not a definition");
-    std::fs::create_dir(directory.path().join("below.toml")).unwrap();
-    assert!(read_all().unwrap_err().message.contains("has no .toml"));
-    save("2.YML", "name: b\ncommand: [x]");
-    save("1.toml", "name = 'a'\ncommand = ['x']");
-    assert_eq!(read_all().unwrap().iter().map(|file| &file.definition.name).collect::<Vec<_>>(), ["a", "b"]);
-    save("3.yaml", "command: [y]\nname: a");
-    save("4.json", "{\"nme\": \"c\"}");
-    let details = read_all().unwrap_err().details.join("\n").replace(&format!("{}/", directory.path().display()), "");
-    let expected = "3.yaml: line 2: name: 1.toml defines a too; rename or remove one\n\
-        4.json: line 1: nme: unknown key; did you mean `name`?";
-    assert_eq!(details, expected);
+fn a_mistake_in_the_keys_of_a_job_has_its_key() {
+    let job = read_job(&json!({"command": ["x"], "timeout": "2s"})).unwrap();
+    assert_eq!(job.timeouts.attempt_ms, Some(2_000));
+    for (keys, key) in [(json!({"timeout": 2}), "timeout"), (json!({"command": ["x"], "steps": []}), "steps")] {
+        assert_eq!(read_job(&keys).unwrap_err().place.unwrap().key, key);
+    }
 }

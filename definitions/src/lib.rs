@@ -1,0 +1,31 @@
+//! Definition files: reads TOML, YAML or JSON into a checked definition, writes a definition as TOML, and compares two.
+//!
+//! ```text
+//! bytes -> syntax -> tree -> read (trigger, settings, keys, value) -> Definition -> write -> changes
+//! ```
+//!
+//! It opens no file, reads neither the environment nor the clock, and prints nothing. So a file means the same on the command
+//! line and on a node. A [`Mistake`] has its line and its key; the caller adds the name of the file.
+//!
+//! Each field of a job's JSON is a key without any code here. A key that is written differently, such as `timeout = "10m"`,
+//! is one row of `FLAGS` in `keys.rs`, which both reading and writing use.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod changes;
+mod keys;
+mod mistake;
+mod read;
+mod settings;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod trigger;
+pub mod value;
+mod write;
+
+pub use changes::{Change, changes};
+pub use mistake::{Mistake, Place};
+pub use read::{Parsed, read_definition, read_job};
+pub use syntax::Format;
+pub use write::as_toml;

@@ -1,0 +1,75 @@
+//! Tests of definition files, from their bytes to the definition and back.
+
+mod meaning;
+mod mistakes;
+mod random;
+mod values;
+
+use proptest::prelude::{ProptestConfig, Strategy};
+use proptest::test_runner::{RngSeed, TestRunner};
+use quorla_api::Definition;
+
+use crate::read::{STEP_KEYS, TOP_KEYS};
+use crate::{keys, read_definition, trigger};
+
+const NIGHTLY: &str = include_str!("../../tests/cluster/apply/nightly.toml");
+const BUILD: &str = include_str!("../../tests/cluster/apply/build.toml");
+const REFERENCE: &str = include_str!("../../docs/DEFINITION_FILES.md");
+const SEED: u64 = 20_270_131;
+
+/// Checks random values. `PROPTEST_RNG_SEED` replaces the seed.
+fn for_all<S: Strategy>(cases: u32, strategy: &S, check: impl Fn(S::Value)) {
+    let mut config = ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() };
+    if config.rng_seed == RngSeed::Random {
+        config.rng_seed = RngSeed::Fixed(SEED);
+    }
+    println!("seed: {:?}", config.rng_seed);
+    let outcome = TestRunner::new(config).run(strategy, |value| {
+        check(value);
+        Ok(())
+    });
+    outcome.unwrap();
+}
+
+#[track_caller]
+fn accepted(text: &str) -> Definition {
+    read_definition(text.as_bytes(), None).unwrap_or_else(|mistake| panic!("{mistake}\n{text}")).definition
+}
+
+/// The code blocks of a page that are in this language.
+fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+    page.split("```").skip(1).step_by(2).filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
+}
+
+#[test]
+fn the_examples_of_the_docs_are_accepted() {
+    let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/DEFINITIONS.md")).unwrap();
+    let of_manual = blocks(&manual, "toml").into_iter().filter(|block| block.starts_with("name =")).collect();
+    let of_reference = ["toml", "yaml", "json"].map(|language| blocks(REFERENCE, language));
+    for examples in of_reference.into_iter().chain([of_manual]) {
+        assert!(!examples.is_empty());
+        examples.into_iter().for_each(|example| drop(accepted(example)));
+    }
+}
+
+#[test]
+fn the_reference_names_every_key() {
+    for key in keys::all().chain(TOP_KEYS).chain(STEP_KEYS).chain(trigger::KINDS).chain(trigger::OF_SCHEDULES) {
+        assert!(REFERENCE.contains(&format!("`{key}`")), "docs/DEFINITION_FILES.md lacks `{key}`");
+    }
+}
+
+#[test]
+fn each_example_in_the_table_of_keys_changes_the_job() {
+    let (_, section) = REFERENCE.split_once("\n## Keys of a job").unwrap();
+    let rows: Vec<Vec<&str>> =
+        section.lines().filter(|line| line.starts_with("| `")).map(|row| row.split('|').collect()).collect();
+    assert!(rows.len() > 20);
+    for cells in rows {
+        for key in cells[1].split('`').skip(1).step_by(2) {
+            let program = if ["command", "function"].contains(&key) { "" } else { "command = ['true']" };
+            let text = format!("name = 'a'\n{program}\n{key} = {}", cells[2].trim_matches([' ', '`']));
+            assert_ne!(accepted(&text), accepted("name = 'a'\ncommand = ['true']"), "{key}");
+        }
+    }
+}

@@ -38,7 +38,7 @@ use crate::{
     metrics,
     replica::{Replica, Unanswered},
     seats::Seats,
-    tasks::reap,
+    tasks::{kill_on_panic, reap},
 };
 
 use executor::{Executing, Executor};
@@ -171,7 +171,8 @@ impl Actor for Agent {
         let (agent, replica) = (myself.clone(), Arc::clone(&arguments.replica));
         let ring = move || agent.cast(AgentMessage::Look).is_ok();
         // There may be hundreds of workers, none of which has anything to see in the ledger.
-        tasks.spawn(bell.clone().watch(Arc::clone(&replica), move |_| !is_worker, ring));
+        let waking = bell.clone().watch(Arc::clone(&replica), move |_| !is_worker, ring);
+        tasks.spawn(kill_on_panic(myself.get_cell(), waking));
         let speaker = arguments.host.unwrap_or(arguments.settings.key);
         tasks.spawn(keeper::keep(myself.clone(), replica, arguments.seats.clone(), speaker));
         tasks.spawn(disk::follow(myself.clone(), arguments.settings.disk.clone()));

@@ -17,7 +17,7 @@ use tokio::{sync::watch, task::JoinSet, time::Instant};
 
 use crate::{
     replica::{Leader, Leadership},
-    tasks::reap,
+    tasks::{kill_on_panic, reap},
 };
 
 pub use autopilot::{Terms, next_change, wants_storage};
@@ -97,7 +97,7 @@ impl Actor for Membership {
     ) -> Result<(), ActorProcessingErr> {
         reap(&mut state.tasks)?;
         let mut arguments = state.arguments.clone();
-        state.tasks.spawn(async move {
+        state.tasks.spawn(kill_on_panic(myself.get_cell(), async move {
             // Nobody else has anything to do, and an idle node is not woken for it.
             if arguments.leadership.wait_for(|it| it.leader == Leader::Here).await.is_err() {
                 return;
@@ -105,7 +105,7 @@ impl Actor for Membership {
             let replaced = arguments.look(replaced).await.or(replaced);
             tokio::time::sleep(PAUSE).await;
             let _ = myself.cast(MembershipMessage::Look(replaced));
-        });
+        }));
         Ok(())
     }
 }

@@ -22,7 +22,7 @@ use crate::{
     messages::ToLeader,
     planning::{Ticket, retention::Retention},
     replica::{Leader, Leadership, Replica},
-    tasks::reap,
+    tasks::{kill_on_panic, reap},
 };
 
 use leading::{LeaderParts, Leading};
@@ -98,9 +98,10 @@ impl Actor for Scheduler {
         arguments: SchedulerArguments,
     ) -> Result<SchedulerState, ActorProcessingErr> {
         let (bell, mut watch) = (Bell::default(), JoinSet::new());
+        let actor = myself.get_cell();
         let ring = move || myself.cast(SchedulerMessage::Look).is_ok();
         let leads = |leadership: &Leadership| leadership.leader == Leader::Here;
-        watch.spawn(bell.clone().watch(Arc::clone(&arguments.replica), leads, ring));
+        watch.spawn(kill_on_panic(actor, bell.clone().watch(Arc::clone(&arguments.replica), leads, ring)));
         Ok(SchedulerState { arguments, bell, heard: Arc::new(Semaphore::new(HEARD_MAX)), watch, leading: None })
     }
 

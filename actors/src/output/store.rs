@@ -54,6 +54,8 @@ pub(super) struct Progress {
 pub struct OutputStore {
     pub(super) shared: Arc<Shared>,
     tasks: mpsc::Sender<Task>,
+    /// Closed when the writer has ended.
+    writer_alive: watch::Receiver<()>,
     pub(super) room: Arc<Semaphore>,
     reads: Semaphore,
 }
@@ -112,9 +114,16 @@ impl OutputStore {
             moved: Notify::new(),
             state,
         });
-        let tasks = writer::start(Arc::clone(&shared))?;
+        let (alive, writer_alive) = watch::channel(());
+        let tasks = writer::start(Arc::clone(&shared), alive)?;
         let room = Arc::new(Semaphore::new(UNWRITTEN_BYTES_MAX));
-        Ok(Self { shared, tasks, room, reads: Semaphore::new(READS_MAX) })
+        Ok(Self { shared, tasks, writer_alive, room, reads: Semaphore::new(READS_MAX) })
+    }
+
+    /// Resolves when the thread that writes has ended. While the store exists, only a panic ends it.
+    pub async fn writer_ended(&self) {
+        // Nothing is ever sent, so this returns only when the sender is dropped.
+        let _ = self.writer_alive.clone().changed().await;
     }
 
     /// Begins to record an attempt; costs no file until it prints.

@@ -69,11 +69,14 @@ struct Open {
     failure: Option<watch::Sender<Option<String>>>,
 }
 
-/// Starts the thread. It ends once every sender is gone and all is done.
-pub(super) fn start(shared: Arc<Shared>) -> io::Result<mpsc::Sender<Task>> {
+/// Starts the thread. It ends once every sender is gone and all is done. `alive` is dropped when it ends, also by a panic.
+pub(super) fn start(shared: Arc<Shared>, alive: watch::Sender<()>) -> io::Result<mpsc::Sender<Task>> {
     let (sender, tasks) = mpsc::channel();
     let mut writer = Writer { shared, open: HashMap::new() };
-    thread::Builder::new().name("output".to_owned()).spawn(move || writer.run(&tasks))?;
+    thread::Builder::new().name("output".to_owned()).spawn(move || {
+        let _alive = alive;
+        writer.run(&tasks);
+    })?;
     Ok(sender)
 }
 

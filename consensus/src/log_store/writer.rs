@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,7 +19,7 @@ use super::database::Progress;
 use super::last_write::LastWrite;
 use super::mark::{GroupMark, MarkFile};
 use super::padding::Padding;
-use crate::fatal::FatalSignal;
+use crate::fatal::{Fatal, FatalSignal};
 use crate::keys::GroupId;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
@@ -90,7 +91,13 @@ impl Writer {
         let mut state = self.state();
         let State::Unstarted(mut thread) = std::mem::replace(&mut *state, State::Stopped) else { return Ok(()) };
         thread.durable.clone_from(&marks.newest().groups);
-        let handle = std::thread::Builder::new().name("quorla-log".to_owned()).spawn(move || thread.run(marks))?;
+        let fatal = thread.fatal.clone();
+        let run = move || {
+            if catch_unwind(AssertUnwindSafe(move || thread.run(marks))).is_err() {
+                fatal.report(Fatal::Task { name: "log writer" });
+            }
+        };
+        let handle = std::thread::Builder::new().name("quorla-log".to_owned()).spawn(run)?;
         *state = State::Running(handle);
         Ok(())
     }

@@ -3,6 +3,7 @@
 //! The RocksDB snapshot is taken inside apply; the hashing is a thread of its own, one for each group (R21).
 
 use std::ops::ControlFlow;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rocksdb::DB;
@@ -64,9 +65,11 @@ impl Hashing {
         let hashing = std::thread::Builder::new().name("quorla-hash".to_owned());
         let spawned = hashing.spawn(move || {
             while let Some((view, index)) = turns.upgrade().and_then(|turns| turns.next()) {
-                match hash(&view, index) {
-                    Ok(content) => publish(&newest, content),
-                    Err(error) => tracing::warn!(%error, index, "the content is not hashed"),
+                // If a panic ended this thread, its turn would stay taken, and nothing would be hashed again.
+                match catch_unwind(AssertUnwindSafe(|| hash(&view, index))) {
+                    Ok(Ok(content)) => publish(&newest, content),
+                    Ok(Err(error)) => tracing::warn!(%error, index, "the content is not hashed"),
+                    Err(_) => tracing::error!(index, "hashing the content panicked"),
                 }
             }
         });

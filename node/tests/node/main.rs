@@ -11,7 +11,6 @@ mod past;
 mod planes;
 mod replicated;
 mod rig;
-#[allow(dead_code, reason = "the tests of the actors use the rest")]
 #[path = "../../../actors/tests/shells/scripted.rs"]
 mod scripted;
 mod streams;

@@ -172,6 +172,7 @@ async fn three_nodes_become_voters_and_run_jobs_through_a_change_of_leader() {
     one.consensus.status().wait_for(|status| status.voters.len() == 3 && !status.is_joint).await.unwrap();
     let jobs = [one.submit(1).await, one.submit(2).await, one.submit(3).await];
     let attempts = [one.kind.until(|_| true).await, two.kind.until(|_| true).await, three.kind.until(|_| true).await];
+    assert_eq!(attempts.each_ref().map(|attempt| attempt.node.as_str()), ["node-1", "node-2", "node-3"]);
     let second = two.consensus.status().borrow().raft_id;
     one.consensus.hand_over(|peer| (peer.raft_id == second).then_some(())).await.unwrap();
     two.leads().await;

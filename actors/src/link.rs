@@ -24,10 +24,10 @@ const LOCAL_FRAMES_MAX: usize = 64;
 #[derive(Debug, Error)]
 pub(crate) enum LinkError {
     /// The stream broke.
-    #[error("keep a link of an agent")]
+    #[error("keep the connection between an agent and the leader")]
     Broken(#[from] TransportError),
     /// The peer speaks something else.
-    #[error("understand a message of an agent's link")]
+    #[error("decode a message between an agent and the leader")]
     Undecodable,
 }
 

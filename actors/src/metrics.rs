@@ -40,22 +40,25 @@ pub fn describe() {
     describe_counter!(ATTEMPTS_STARTED, "Attempts that this node started.");
     describe_counter!(ATTEMPTS_ENDED, "Attempts of this node that ended, by outcome.");
     describe_gauge!(ATTEMPTS_RUNNING, "Attempts that may be alive on this node, calls of its workers included.");
-    describe_counter!(LAPSES_DECIDED, "Nodes whose lease this leader declared lapsed.");
+    describe_counter!(LAPSES_DECIDED, "Node leases that this leader declared expired.");
     describe_gauge!(AGENT_LINKS, "Agents that are linked to this leader.");
     describe_counter!(PROPOSALS_UNANSWERED, "Proposals of this leader's scheduler that got no answer.");
     describe_counter!(ACTOR_RESTARTS, "Restarts of actors by their supervisor, by role.");
-    describe_counter!(COMPLETIONS_STALE, "Ends of attempts refused because they were not this node's any more.");
+    describe_counter!(
+        COMPLETIONS_STALE,
+        "Reports of finished attempts that were refused because the attempt was stale."
+    );
     describe_gauge!(WORKERS, "Workers that are connected to this node.");
     describe_gauge!(SESSIONS, "Connections of clients being served.");
     describe_gauge!(OUTPUT_KEPT_BYTES, "Bytes of output that this node keeps.");
     describe_counter!(OUTPUT_RECORDS, "Records of output that this node wrote.");
-    describe_counter!(OUTPUT_EXPIRED_BYTES, "Bytes of output removed here because a bound was reached.");
+    describe_counter!(OUTPUT_EXPIRED_BYTES, "Bytes of output that this node deleted to stay within its limits.");
     describe_counter!(OUTPUT_WRITES_FAILED, "Attempts whose output could not be written here.");
     describe_counter!(
         OUTPUT_WITHHELD_BYTES,
-        "Bytes of output that were not written here, for the disk was nearly full."
+        "Bytes of output that this node dropped because its disk was nearly full."
     );
-    describe_counter!(OUTPUT_GAPS, "Gaps in output that followers were told of here.");
+    describe_counter!(OUTPUT_GAPS, "Gaps in output that this node reported to readers.");
     for none in [ATTEMPTS_RUNNING, WORKERS] {
         gauge!(none).set(0.0);
     }

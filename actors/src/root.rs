@@ -196,12 +196,12 @@ impl Actors {
         let agent = ractor::call_t!(self.root, RootMessage::Ending, CALL_TIMEOUT_MS).ok().flatten();
         let (ended, ()) = tokio::join!(timeout(drain, self.reception.end()), self.workers.leave(drain));
         if ended.is_err() {
-            tracing::warn!("sessions are cut off");
+            tracing::warn!("client connections did not finish in time, and are closed");
         }
         if let Some(agent) = agent
             && !ending::drain(&agent, drain).await
         {
-            tracing::warn!("attempts are cut off, they run again elsewhere");
+            tracing::warn!("attempts did not stop in time; they will run again on other nodes");
         }
         self.root.stop(Some("the node stops".to_owned()));
         self.ended().await;
@@ -308,7 +308,7 @@ impl RootState {
         let now = self.arguments.ground.replica.boot_time();
         let budget = self.arguments.settings.restarts;
         if !self.children[role as usize].spent.allows(&budget, now) {
-            tracing::error!(?role, reason, "an actor keeps failing, the node ends");
+            tracing::error!(?role, reason, "an actor keeps failing, so the node stops");
             myself.stop(Some(format!("{role:?} keeps failing")));
             return Ok(());
         }

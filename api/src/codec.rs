@@ -21,7 +21,7 @@ const BODY_BYTES_USUAL: usize = 256;
 #[derive(Debug, thiserror::Error)]
 pub enum CodecError {
     /// A frame's body exceeds the bound.
-    #[error("a frame's body is {bytes} bytes, the bound is {FRAME_BYTES_MAX}")]
+    #[error("a frame's body is {bytes} bytes, the limit is {FRAME_BYTES_MAX}")]
     FrameTooLarge {
         /// Its length, as claimed or as encoded.
         bytes: u64,

@@ -41,7 +41,9 @@ use crate::payload::Payload;
 /// assert_eq!(job.command[0], "sha256sum");
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(description = "A job to be submitted: a command, or a function of a worker. All else has a default.")]
+#[schemars(
+    description = "A job to be submitted: a command, or a function of a worker. All other fields have defaults."
+)]
 #[serde(deny_unknown_fields)]
 pub struct JobRequest {
     /// The program and its arguments; the program is looked up in the job's PATH. Required, but where `function` is given.

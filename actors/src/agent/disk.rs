@@ -17,10 +17,10 @@ impl AgentState {
         let recorded = |ledger: &Ledger| ledger.node_by_key(&key).map(|node| (node.record().epoch, node.record().disk));
         let command = self.guard.look(self.holdings.tenure(), level, now, || inspect(&*replica, recorded));
         let Some(command) = command else { return };
-        tracing::warn!(?level, "how full this node's disk is has changed");
+        tracing::warn!(?level, "this node's disk usage level changed");
         self.tasks.spawn(async move {
             if replica.propose(encode_command(&command)).await.is_err() {
-                tracing::debug!(?level, "how full the disk is got no answer");
+                tracing::debug!(?level, "the report of the disk usage level got no answer");
             }
         });
     }

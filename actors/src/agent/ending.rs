@@ -32,10 +32,10 @@ const GIVE_BACK_MAX: Duration = Duration::from_secs(1);
 /// Has an Agent take nothing new, and lets what it runs end for so long; has moved elsewhere what is left then.
 pub(crate) async fn rest(agent: &ActorRef<AgentMessage>, patience: Duration) {
     if !patience.is_zero() && !is_done(agent, AgentMessage::Rest, patience).await {
-        tracing::info!("what still runs is moved");
+        tracing::info!("attempts that still run are moved to other nodes");
     }
     if !is_done(agent, AgentMessage::Yield, YIELD_MAX).await {
-        tracing::warn!("attempts that are moved count as lost, for the ledger did not answer");
+        tracing::warn!("the moved attempts count as lost, because the ledger did not answer");
     }
 }
 
@@ -96,7 +96,7 @@ impl AgentState {
         self.tasks.spawn(async move {
             for command in [Command::RetireNode { node, epoch }, Command::StopDrained { node }] {
                 if replica.propose(encode_command(&command)).await.is_err() {
-                    tracing::debug!(node = node.0, "what runs here is not known to be moved");
+                    tracing::debug!(node = node.0, "the request to move this node's attempts got no answer");
                 }
             }
             let _ = reply.send(());
@@ -110,7 +110,7 @@ impl AgentState {
         self.tasks.spawn(async move {
             // What is refused is over already.
             while replica.propose(encode_command(&Command::RetireNode { node, epoch })).await.is_err() {
-                tracing::debug!(node = node.0, "the node is not known to stop");
+                tracing::debug!(node = node.0, "the request to retire this node got no answer, and is repeated");
                 sleep(RETIRE_PAUSE).await;
             }
             retired.send_replace(true);

@@ -46,10 +46,10 @@ pub enum ReadError {
     #[error("reach the node that keeps the output: {0}")]
     Unreached(#[from] TransportError),
     /// It says something else.
-    #[error("understand the node that keeps the output: {0}")]
+    #[error("decode the reply of the node that keeps the output: {0}")]
     Undecodable(#[from] codec::CodecError),
     /// It went without an answer.
-    #[error("hear the node that keeps the output: it gave no answer")]
+    #[error("ask the node that keeps the output: it did not answer")]
     Unanswered,
     /// It can't read its files.
     #[error("read kept output: {0}")]

@@ -136,7 +136,7 @@ impl OutputStore {
     /// Stops to write what attempts print, or begins again. What is not written is told as a gap, and harms no attempt (R22).
     pub fn withhold(&self, withholds: bool) {
         if self.shared.withholds.swap(withholds, Ordering::Relaxed) != withholds {
-            tracing::warn!(withholds, "whether output is withheld for want of disk has changed");
+            tracing::warn!(withholds, "recording of output is paused or resumed because of disk space");
         }
     }
 

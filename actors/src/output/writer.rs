@@ -188,7 +188,7 @@ impl Writer {
         let end = record::end(whose.fence, open.next, at_ms);
         // All that it printed is kept; without the word that nothing follows, readers are told that this is not known.
         if let Err(error) = self.append(whose, at_ms, [&end, &[]]) {
-            tracing::warn!(job = %whose.job, fence = whose.fence.0, %error, "the end of an output can't be written");
+            tracing::warn!(job = %whose.job, fence = whose.fence.0, %error, "the end of the output can't be written");
         }
         self.open.remove(&whose.fence);
         Ok(())

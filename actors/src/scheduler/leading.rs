@@ -243,7 +243,7 @@ impl Leading {
         self.tasks.spawn(async move {
             let command = encode_command(&Command::LapseNode { node, epoch });
             if replica.propose_in_term(term, command).await.is_err() {
-                tracing::debug!(node = node.0, "a lapse got no answer");
+                tracing::debug!(node = node.0, "the request to expire a node's lease got no answer");
             }
         });
     }

@@ -103,7 +103,7 @@ impl JobRequest {
             return Err(invalid("it has a command and a function", "Leave one of them out."));
         }
         if let Some(fault) = function.fault() {
-            return Err(invalid(fault, "Name it as its workers do."));
+            return Err(invalid(fault, "Use the name that its workers register."));
         }
         let of_a_process = [
             ("env", !self.env.is_empty()),
@@ -138,7 +138,7 @@ impl JobRequest {
             }
         }
         if self.idempotency_key.as_deref() == Some("") {
-            return Err(invalid("idempotency_key is empty", "Leave it out, or draw a key."));
+            return Err(invalid("idempotency_key is empty", "Leave it out, or use a unique text, such as a UUID."));
         }
         let key_bytes = self.idempotency_key.as_deref().map_or(0, str::len);
         at_most("idempotency_key bytes", key_bytes, IDEMPOTENCY_KEY_BYTES_MAX)
@@ -152,7 +152,7 @@ impl JobRequest {
             check_key("the environment variable", name)?;
             without_nul("env", value)?;
             if name.starts_with(RESERVED_PREFIX) {
-                let message = format!("the environment variable {name} is set by Quorla alone");
+                let message = format!("the environment variable {name} is reserved for Quorla");
                 return Err(invalid(message, "Use a name that does not begin with QUORLA."));
             }
         }
@@ -192,7 +192,7 @@ impl JobRequest {
         ] {
             at_most_u64(name, value.unwrap_or(0), most)?;
             if let Some(value) = value.filter(|value| *value < least) {
-                let message = format!("submit a job: {name} is {value}, the least is {least}");
+                let message = format!("submit a job: {name} is {value}, the minimum is {least}");
                 return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint(format!("Raise {name} to {least}.")));
             }
         }
@@ -233,7 +233,7 @@ impl JobRequest {
 
 fn check_name(what: &str, name: &str) -> Checked {
     if name.is_empty() || !name.chars().all(|c| c.is_alphanumeric() || NAME_MARKS.contains(c)) {
-        let hint = "A name is not empty and is made of letters, digits, blanks and . _ - / :";
+        let hint = "A name must not be empty, and may contain letters, digits, spaces and . _ - / :";
         return Err(invalid(format!("the {what} {name:?} is not a valid name"), hint));
     }
     Ok(())
@@ -242,7 +242,7 @@ fn check_name(what: &str, name: &str) -> Checked {
 /// Of labels and variables.
 pub(super) fn check_key(what: &str, key: &str) -> Checked {
     if key.is_empty() || key.contains(['=', '\0']) {
-        return Err(invalid(format!("{what} {key:?} has no valid name"), "A name is not empty and holds no `=`."));
+        return Err(invalid(format!("{what} {key:?} has no valid name"), "A name must not be empty or contain `=`."));
     }
     Ok(())
 }
@@ -291,8 +291,8 @@ pub(super) fn at_most_u64(name: &str, actual: u64, bound: u64) -> Checked {
     if actual <= bound {
         return Ok(());
     }
-    let message = format!("submit a job: {name} is {actual}, the bound is {bound}");
-    Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint(format!("Bring {name} down to {bound}.")))
+    let message = format!("submit a job: {name} is {actual}, the limit is {bound}");
+    Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint(format!("Reduce {name} to {bound} or less.")))
 }
 
 pub(super) fn invalid(message: impl std::fmt::Display, hint: &str) -> ErrorBody {

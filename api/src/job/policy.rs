@@ -87,7 +87,7 @@ impl JobRequest {
     pub fn check_key(&self) -> Result<(), ErrorBody> {
         let Some(key) = &self.key else { return Ok(()) };
         if key.is_empty() || key.chars().any(char::is_control) {
-            let hint = "Use what names its customer, document or account, or leave it out.";
+            let hint = "Use an id, such as that of a customer, document or account, or leave it out.";
             return Err(invalid(format!("the key {key:?} is empty or has a control character"), hint));
         }
         at_most("key bytes", key.len(), KEY_BYTES_MAX)

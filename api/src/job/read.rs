@@ -148,13 +148,13 @@ fn wrong_character(text: &str, error: &serde_json::Error) -> Option<char> {
 /// What editors and spreadsheets add to JSON, and what to do about it. `None` for other mistakes.
 fn misplaced(letter: char, told: &str) -> Option<String> {
     match letter {
-        '\u{2018}'..='\u{201f}' | '\u{ab}' | '\u{bb}' => Some(format!("{letter} is no quote there; write \"")),
+        '\u{2018}'..='\u{201f}' | '\u{ab}' | '\u{bb}' => Some(format!("{letter} is not a JSON quote; write \"")),
         ',' if told.starts_with("trailing characters") => {
             Some("remove the comma after the job; lines need none between them".to_owned())
         }
         _ if !letter.is_ascii() && (letter.is_whitespace() || is_invisible(letter)) => {
             let code = u32::from(letter);
-            Some(format!("an invisible character, U+{code:04X}, stands there; replace it with a plain blank"))
+            Some(format!("an invisible character, U+{code:04X}, is here; replace it with a plain space"))
         }
         _ => None,
     }
@@ -175,7 +175,7 @@ fn wrong_value(told: &str, text: &str) -> String {
                 Some((field, _)) if field == "priority" => format!("a whole number from 0 to {PRIORITY_MAX}"),
                 _ => wanted(expected),
             };
-            format!("{of_field}{} can't stand there; write {wanted}{within}", plain(found))
+            format!("{of_field}{} is not valid here; write {wanted}{within}", plain(found))
         }
         None => format!("{of_field}{told}"),
     }
@@ -285,7 +285,7 @@ mod tests {
                 "line 7, column 33: unknown field `prioritty`; did you mean `priority`?",
             ),
             (r#"["true"]"#, "line 7, column 1: a job is an object, not a list"),
-            ("{\n\"priority\": 300}", "line 8, column 15: the field `priority`: number `300` can't stand there; "),
+            ("{\n\"priority\": 300}", "line 8, column 15: the field `priority`: number `300` is not valid here; "),
         ];
         for (json, expected) in rows {
             let message = JobRequest::from_json_after(6, json).unwrap_err().to_string();
@@ -297,25 +297,25 @@ mod tests {
     #[test]
     fn a_wrong_value_is_told_with_its_field_and_what_it_takes() {
         let rows = [
-            (r#"{"command": "true"}"#, "the field `command`: string \"true\" can't stand there; write a list: [...]"),
+            (r#"{"command": "true"}"#, "the field `command`: string \"true\" is not valid here; write a list: [...]"),
             (
                 r#"{"command": ["true"], "priority": 1.5}"#,
-                "the field `priority`: number `1.5` can't stand there; write a whole",
+                "the field `priority`: number `1.5` is not valid here; write a whole",
             ),
             (
                 r#"{"command": ["true"], "env": []}"#,
-                "the field `env`: a list can't stand there; write an object: {...}",
+                "the field `env`: a list is not valid here; write an object: {...}",
             ),
-            (r#"{"command": ["true"], "retry": {"attempts_max": "3"}}"#, "the field `retry`: string \"3\" can't"),
+            (r#"{"command": ["true"], "retry": {"attempts_max": "3"}}"#, "the field `retry`: string \"3\" is not"),
             (
                 r#"{"function": "double"}"#,
-                "the field `function`: string \"double\" can't stand there; write an object: {...} with name, version",
+                "the field `function`: string \"double\" is not valid here; write an object: {...} with name, version",
             ),
             (r#"{"command": ["true"], "priority": 300}"#, "write a whole number from 0 to 100"),
             (r#"{"command": ["true"]"#, "the JSON ends in the middle"),
             (
                 "{\u{201c}command\u{201d}: [\"true\"]}",
-                "column 2: this is not JSON: \u{201c} is no quote there; write \"",
+                "column 2: this is not JSON: \u{201c} is not a JSON quote; write \"",
             ),
             ("{\u{a0}\"command\": [\"true\"]}", "column 2: this is not JSON: an invisible character, U+00A0"),
             (r#"{"command": ["true"]},"#, "column 22: this is not JSON: remove the comma after the job"),

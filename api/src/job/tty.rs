@@ -80,7 +80,7 @@ impl JobRequest {
         let again = "To continue after the loss of a node, give it a `resume` command.";
         let conflicts = [
             (self.function.is_some(), "call a function", "Run a command."),
-            (!self.stdin.is_empty(), "have standard input", "Its input is what people type."),
+            (!self.stdin.is_empty(), "have standard input", "A session reads its input from the terminal."),
             (self.restart != Restart::OnFailure, "have `restart`", again),
             (self.retry.attempts_max > 1, "have several attempts", again),
         ];

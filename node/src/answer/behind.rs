@@ -41,7 +41,7 @@ impl Cluster {
             Shown::Token(secret) => Vouched::Token(secret.clone()),
             Shown::Job(job) => Vouched::from(job),
             Shown::Certificate(_) | Shown::Member => {
-                return refused(ErrorCode::Denied, format!("{}: it takes a token", request.describe()));
+                return refused(ErrorCode::Denied, format!("{}: a token is required", request.describe()));
             }
         };
         let turns = if request.wait_ms().is_some() { &self.waiting } else { &self.passed_on };
@@ -79,7 +79,9 @@ impl Behind for Cluster {
         }
         match (self.dispatch)() {
             Some(dispatch) => dispatch.answer(caller, Box::new(request), |response| response).await,
-            None => refused(ErrorCode::NoQuorum, format!("{}: the ledger is not there yet", request.describe())),
+            None => {
+                refused(ErrorCode::NoQuorum, format!("{}: this node's ledger is not ready yet", request.describe()))
+            }
         }
     }
 
@@ -92,7 +94,7 @@ impl Behind for Cluster {
         }
         match (self.dispatch)() {
             Some(dispatch) => dispatch.deliver(request.clone()).await,
-            None => Err(ErrorBody::new(ErrorCode::NoQuorum, format!("{ATTEMPT}: the ledger is not there yet"))),
+            None => Err(ErrorBody::new(ErrorCode::NoQuorum, format!("{ATTEMPT}: this node's ledger is not ready yet"))),
         }
     }
 }

@@ -105,9 +105,9 @@ impl Dispatch {
             Some(hash) => Ok((self.applied_index(), Reply::ContentHash(self.show_hash(&hash)))),
             None => Err(ErrorBody::new(
                 ErrorCode::NotFound,
-                format!("read a content hash: {} has none of index {}", self.about.node, query.index),
+                format!("read a content hash: {} has no hash for index {}", self.about.node, query.index),
             )
-            .hint("Wait for longer, or mark a new one.")),
+            .hint("Wait longer, or request a new hash.")),
         }
     }
 

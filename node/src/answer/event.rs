@@ -67,14 +67,13 @@ fn begin(from: Option<u64>, kept: &Range<u64>, is_latest: bool) -> Result<u64, E
             let first = kept.start;
             let message = format!("{ATTEMPTED}: event {from} has expired; the first one that is kept is {first}");
             Err(ErrorBody::new(ErrorCode::EventsCompacted, message)
-                .hint(format!("Look up how things stand, then go on from {first}.")))
+                .hint(format!("Read the current state, then continue from event {first}.")))
         }
         // It would wait for what has happened already, under other numbers.
         Some(from) if from > kept.end && is_latest => {
-            let message = format!("{ATTEMPTED}: event {from} is yet to come, and the next one is {}", kept.end);
-            Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint(
-                "The cluster went on from an older copy of its ledger: begin with 0, the oldest event that there is.",
-            ))
+            let message = format!("{ATTEMPTED}: event {from} does not exist yet; the next one is {}", kept.end);
+            Err(ErrorBody::new(ErrorCode::InvalidRequest, message)
+                .hint("The cluster was restored from an older copy of its ledger. Start from 0, the oldest event."))
         }
         Some(from) => Ok(from),
     }

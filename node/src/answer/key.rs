@@ -53,7 +53,7 @@ impl Dispatch {
 
     async fn list_keys(&self, attempt: &'static str, query: KeysQuery) -> Told<KeyPage> {
         let KeysQuery { queue, function, after, read } = query;
-        let lengths = [("queue", &queue, QUEUE_BYTES_MAX), ("place to go on from", &after, PLACE_BYTES_MAX)];
+        let lengths = [("queue", &queue, QUEUE_BYTES_MAX), ("cursor", &after, PLACE_BYTES_MAX)];
         bounded(attempt, &lengths.map(|(what, text, max)| (what, text.as_ref().map_or(0, String::len), max)))?;
         let after = after.map(|after| names_in(attempt, &after)).transpose()?;
         let reading = self.read(attempt, read).await?;
@@ -227,10 +227,8 @@ fn names_in(attempt: &str, place: &str) -> Result<FunctionKey, ErrorBody> {
     let parts: Vec<String> = place.split('/').map(decoded).collect();
     match <[String; 3]>::try_from(parts) {
         Ok([queue, function, key]) => Ok(FunctionKey { queue, function, key }),
-        Err(_) => {
-            Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {place:?} is no place in the list"))
-                .hint("Use `next` of the page before."))
-        }
+        Err(_) => Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {place:?} is not a valid cursor"))
+            .hint("Use `next` of the previous page.")),
     }
 }
 

@@ -318,12 +318,14 @@ impl Telling {
 fn not_read(name: &str, why: &NotRead) -> ErrorBody {
     let error = |code, message| ErrorBody::new(code, format!("{ATTEMPTED}: {message}"));
     match why {
-        NotRead::Unreached(reason) => error(ErrorCode::NodeIsAway, format!("{name}, which ran it, is away: {reason}"))
-            .retry_after_ms(RETRY_AFTER_MS)
-            .hint("See whether it is there: quorla node list"),
+        NotRead::Unreached(reason) => {
+            error(ErrorCode::NodeIsAway, format!("{name}, which ran it, can't be reached: {reason}"))
+                .retry_after_ms(RETRY_AFTER_MS)
+                .hint("Check whether it is up: quorla node list")
+        }
         NotRead::TooMany => error(ErrorCode::Overloaded, why.to_string())
             .retry_after_ms(RETRY_AFTER_MS)
-            .hint("Ask another node, or follow less at once."),
+            .hint("Ask another node, or follow fewer jobs at once."),
         NotRead::Unreadable(reason) => {
             error(ErrorCode::Internal, format!("{name}, which ran it, can't read it: {reason}"))
                 .hint("Look at that node's disk.")

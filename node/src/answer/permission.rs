@@ -9,7 +9,7 @@ pub(super) fn check(role: TokenRole, request: &Request) -> Result<(), ErrorBody>
         return Ok(());
     }
     let purpose = match role {
-        TokenRole::Node => "have one node certified",
+        TokenRole::Node => "add one node to the cluster",
         TokenRole::Worker => "run functions and look after jobs",
         TokenRole::Viewer => "look at jobs and the cluster",
         TokenRole::Operator => "look after jobs and keep the cluster running",
@@ -26,7 +26,7 @@ pub(super) fn check(role: TokenRole, request: &Request) -> Result<(), ErrorBody>
         TokenRole::Node => "Use it on the new machine: quorla node start --join TOKEN".to_owned(),
         _ => format!("Ask an administrator for a token with the role {needed}."),
     };
-    let message = format!("{}: the token is there to {purpose}, and for nothing else", operation.attempt);
+    let message = format!("{}: this token can only be used to {purpose}", operation.attempt);
     Err(ErrorBody::new(ErrorCode::Denied, message).hint(hint))
 }
 

@@ -49,7 +49,7 @@ impl Dispatch {
 
     pub(super) async fn queues(&self, query: QueuesQuery) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "list the queues";
-        bounded(attempt, &[("name to go on after", query.after.as_ref().map_or(0, String::len), QUEUE_BYTES_MAX)])?;
+        bounded(attempt, &[("name in `after`", query.after.as_ref().map_or(0, String::len), QUEUE_BYTES_MAX)])?;
         let reading = self.read(attempt, query.read).await?;
         let applied_index = reading.applied_index();
         let page = self.look(move |dispatch| {
@@ -107,8 +107,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::new(GET, "/v1/queues", "list_queues", "List queues by name, a page at a time", list),
         Route::new(GET, "/v1/queues/{name}", "get_queue", "Read one queue", show),
         limit::route(),
-        Route::new(POST, "/v1/queues/{name}/pause", "pause_queue", "Hold a queue's jobs back", pause),
-        Route::new(POST, "/v1/queues/{name}/resume", "resume_queue", "Let a queue's jobs start again", resume),
+        Route::new(POST, "/v1/queues/{name}/pause", "pause_queue", "Pause a queue", pause),
+        Route::new(POST, "/v1/queues/{name}/resume", "resume_queue", "Resume a queue", resume),
     ]
 }
 

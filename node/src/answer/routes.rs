@@ -9,7 +9,7 @@ use crate::http::api::Noun;
 pub(crate) fn nouns() -> Vec<Noun> {
     let noun = |name, about, routes| Noun { name, about, routes };
     vec![
-        noun("jobs", "Commands, each run on whichever node has room for it.", job::http::routes()),
+        noun("jobs", "Commands that run on any node with enough free resources.", job::http::routes()),
         noun("graphs", "Several jobs in one request, of which later ones wait for earlier ones.", job::graph::routes()),
         noun(
             "definitions",
@@ -30,14 +30,14 @@ pub(crate) fn nouns() -> Vec<Noun> {
             "Functions with keys. Calls with a key run one at a time, and can remember something.",
             key::routes(),
         ),
-        noun("queues", "Where jobs wait. A queue is there while it has jobs, or is paused.", queue::routes()),
+        noun("queues", "Where jobs wait. A queue exists while it has jobs or limits, or is paused.", queue::routes()),
         noun("overview", "What needs the attention of a person.", overview::routes()),
         noun("secrets", "Passwords and tokens that jobs use by name. No answer has a value.", secret::routes()),
-        noun("nodes", "The machines, and taking one out of work.", node::http::routes()),
-        noun("events", "What happens in the cluster, in its order and without a gap.", event::http::routes()),
+        noun("nodes", "The machines of the cluster, and draining them.", node::http::routes()),
+        noun("events", "The cluster's events, in order and without gaps.", event::http::routes()),
         noun("audit", "Who did what, and when. For administrators, operators and viewers.", audit::routes()),
-        noun("cluster", "How the cluster stands, and who keeps its ledger.", cluster::http::routes()),
-        noun("workers", "Programs that run functions. Each keeps to one node.", worker::http::routes()),
+        noun("cluster", "The cluster's status and members.", cluster::http::routes()),
+        noun("workers", "Programs that run functions. Each is connected to one node.", worker::http::routes()),
     ]
 }
 

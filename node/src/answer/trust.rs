@@ -1,6 +1,6 @@
 //! What clients ask about trust: their own certificate, the roots of the cluster's, and keys that are refused.
 
-pub(super) mod token;
+mod token;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -61,7 +61,10 @@ impl Dispatch {
     pub(super) async fn renew_certificate(&self, caller: &Caller, shown: &str) -> Result<(u64, Reply), ErrorBody> {
         let attempt = "renew a certificate";
         let Some(key) = caller.certificate().map(|certificate| certificate.key) else {
-            return Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: the caller has shown none")));
+            return Err(ErrorBody::new(
+                ErrorCode::InvalidRequest,
+                format!("{attempt}: the client did not present a certificate"),
+            ));
         };
         self.read(attempt, ReadLevel::Linearizable).await?;
         let (ledger, now) = (self.trust.ledger(), self.consensus.ledger_time());
@@ -110,9 +113,9 @@ impl Dispatch {
         let is_staged = |root: &&ledger::Root| matches!(root.state, ledger::RootState::Staged { .. });
         let Some(root) = trust.roots().iter().find(is_staged) else {
             if trust.roots().len() > 1 {
-                let message = format!("{attempt}: the new root signs already");
+                let message = format!("{attempt}: the new CA is already in use");
                 return Err(ErrorBody::new(ErrorCode::InvalidRequest, message)
-                    .hint("It stays: rotate again once the former one is gone, see `quorla cluster ca`."));
+                    .hint("It can't be withdrawn. Rotate again once the old CA is removed: see `quorla cluster ca`."));
             }
             // There is none, or it was taken back just now and the answer was lost.
             return Ok((self.applied_index(), self.show_authority().await));
@@ -136,7 +139,7 @@ impl Dispatch {
         bounded(attempt, &[("reason", reason.as_ref().map_or(0, String::len), REASON_BYTES_MAX)])?;
         let invalid = |why: String| ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {why}"));
         let Some(key) = KeyId::parse(&text) else {
-            return Err(invalid(format!("{text:?} is no key: 64 hexadecimal digits are"))
+            return Err(invalid(format!("{text:?} is not a key id: expected 64 hexadecimal digits"))
                 .hint("It is SHA-256 of the public key; the command line takes a certificate's file, too."));
         };
         self.read(attempt, ReadLevel::Linearizable).await?;
@@ -145,10 +148,10 @@ impl Dispatch {
             .inspect(|ledger| ledger.node_by_key(&ids::NodeKey(key.0)).map(|node| node.record().name.clone()));
         if let Some(node) = node {
             return Err(invalid(format!("it is the key of the node {node}"))
-                .hint(format!("Let the node go instead: quorla node leave {node}")));
+                .hint(format!("Remove the node from the cluster instead: quorla node leave {node}")));
         }
         if key.0 == principal.0 {
-            return Err(invalid("it is the key that asks".to_owned()).hint("Ask with another client's key."));
+            return Err(invalid("a client can't revoke its own key".to_owned()).hint("Revoke it from another client."));
         }
         let revoke = self.revocation(ids::KeyId(key.0), Some(principal), reason);
         let led = self.term_led();
@@ -242,7 +245,8 @@ pub(super) fn not_signed(attempt: &str, error: &TrustError) -> ErrorBody {
     match error {
         TrustError::Denied(_) => ErrorBody::new(ErrorCode::Denied, message),
         TrustError::NotKept | TrustError::NoRoot | TrustError::NobodySigns(_) | TrustError::NotConfirmed(_) => {
-            ErrorBody::new(ErrorCode::NoQuorum, message).hint("Ask again: a member gets what it lacks by itself.")
+            ErrorBody::new(ErrorCode::NoQuorum, message)
+                .hint("Try again: the node fetches missing keys and certificates automatically.")
         }
         _ => ErrorBody::new(ErrorCode::Internal, message).hint("See the node's log."),
     }

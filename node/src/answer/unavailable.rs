@@ -6,9 +6,9 @@ use quorla_consensus::{ProposeError, ReadError};
 use crate::answer::{Dispatch, change};
 
 /// Why nothing is read or changed without a leader, and what to do then.
-pub(super) const NO_LEADER: &str = "no leader that a majority follows could be reached";
+pub(super) const NO_LEADER: &str = "could not reach a leader with a quorum";
 pub(super) const NO_LEADER_HINT: &str =
-    "See which nodes answer: quorla cluster status. Without a majority of them nothing goes on.";
+    "See which nodes answer: quorla cluster status. The cluster needs a majority of its voting nodes.";
 
 impl Dispatch {
     pub(super) fn not_read(&self, attempt: &str, error: &ReadError) -> ErrorBody {
@@ -22,7 +22,7 @@ impl Dispatch {
             ProposeError::Overloaded { retry_after_ms } => {
                 ErrorBody::new(ErrorCode::Overloaded, format!("{attempt}: {error}"))
                     .retry_after_ms(*retry_after_ms)
-                    .hint("Slow down; the cluster has as much in flight as it takes.")
+                    .hint("The cluster has too many requests in progress. Wait, then try again.")
             }
             ProposeError::NotLeader { .. } => ErrorBody::new(ErrorCode::NoQuorum, format!("{attempt}: {NO_LEADER}"))
                 .hint(NO_LEADER_HINT)
@@ -31,7 +31,7 @@ impl Dispatch {
                 .hint("Send less standard input, environment or arguments."),
             ProposeError::Unknown => ErrorBody::new(
                 ErrorCode::OutcomeUnknown,
-                format!("{attempt}: whether it was done is not known, for the leader changed or did not answer"),
+                format!("{attempt}: the outcome is unknown, because the leader changed or did not answer"),
             )
             .hint(change::ASK_AGAIN),
         }

@@ -58,7 +58,7 @@ pub(super) async fn let_in(gateway: Gateway, token: &Token, from: IpAddr) -> Res
     let brings = Brings::Secret(Secret::from(token));
     let peer = gateway.parts.front.let_in(Entrant { brings, from }).await.map_err(|refusal| refused(&refusal))?;
     if peer.role == TokenRole::Node {
-        let message = "the token is there to have one node certified, and for nothing else";
+        let message = "this token can only be used to add one node to the cluster";
         return Err(ErrorBody::new(ErrorCode::Denied, message).into());
     }
     let share = gateway.parts.shares.take(peer.principal, Instant::now()).map_err(|wait| {

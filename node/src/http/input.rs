@@ -146,7 +146,8 @@ impl Input for Key {
         let key = key.to_str().map_err(|_| Problem::invalid("read Idempotency-Key: it is no plain text"))?;
         if key.is_empty() {
             // Of a variable that is not set: any two such requests would be one.
-            return Err(Problem::invalid("read Idempotency-Key: it is empty").hint("Leave it out, or draw a key."));
+            return Err(Problem::invalid("read Idempotency-Key: it is empty")
+                .hint("Leave it out, or use a unique text, such as a UUID."));
         }
         Ok(Self(Some(key.to_owned())))
     }

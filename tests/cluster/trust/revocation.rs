@@ -59,8 +59,8 @@ async fn who_may_not_be_revoked_is_told_by_name() {
     let own = client_credentials(&trial, "dev-client").own.key.to_string();
     for (key, said) in [
         (node.as_str(), "it is the key of the node n1"),
-        (own.as_str(), "it is the key that asks"),
-        ("abc", "is no key"),
+        (own.as_str(), "a client can't revoke its own key"),
+        ("abc", "is not a key id"),
     ] {
         let output = shell.run(&["cluster", "revoke", key]).output().await.unwrap();
         let words = String::from_utf8_lossy(&output.stderr);

@@ -31,11 +31,11 @@ impl Abilities {
                 Ok(place) => {
                     tracing::debug!(?controller, directory = %place.directory.display(), "limits can be enforced")
                 }
-                Err(why) => tracing::info!(?controller, why, "jobs that demand this limit do not run here"),
+                Err(why) => tracing::info!(?controller, why, "jobs that set this limit can't run on this node"),
             }
         }
         if !found.rights_lacking.is_empty() {
-            tracing::info!(lacking = ?found.rights_lacking, "jobs that run as another user do not run here");
+            tracing::info!(lacking = ?found.rights_lacking, "jobs that run as another user can't run on this node");
         }
         Ok(found)
     }

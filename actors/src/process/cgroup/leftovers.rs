@@ -29,7 +29,7 @@ fn below(root: &Path, node: &str) -> Vec<PathBuf> {
         }
         waiting.extend(files::children(&directory));
     }
-    tracing::warn!(root = %root.display(), LOOKED_THROUGH_MAX, "cgroups are too many to look through for leftovers");
+    tracing::warn!(root = %root.display(), LOOKED_THROUGH_MAX, "too many cgroups to search for leftovers");
     found
 }
 

@@ -93,7 +93,7 @@ impl Dispatch {
         let node = &self.about.node;
         let gone = || {
             ErrorBody::new(ErrorCode::NotFound, format!("read a copy of the ledger: {node} does not have it"))
-                .hint("Begin anew: what was sent by then is not sent again.")
+                .hint("Start a new copy: this one can't be continued.")
         };
         let copy = self.copies.find(copy, Instant::now()).ok_or_else(gone)?;
         let read = move || copy.read(&file, offset, bytes.min(COPY_PIECE_BYTES_MAX));

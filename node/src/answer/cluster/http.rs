@@ -14,9 +14,9 @@ use crate::http::{
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::new(GET, "/v1/cluster", "get_cluster", "Read how the cluster stands", status),
-        Route::new(GET, "/v1/cluster/members", "list_members", "List who keeps the ledger", members),
-        Route::new(GET, "/v1/agents/status", "list_agents", "List whoever runs jobs: nodes and workers", agents),
+        Route::new(GET, "/v1/cluster", "get_cluster", "Read the cluster's status", status),
+        Route::new(GET, "/v1/cluster/members", "list_members", "List the nodes that replicate the ledger", members),
+        Route::new(GET, "/v1/agents/status", "list_agents", "List all nodes and workers", agents),
         Route::new(GET, "/v1/config", "get_config", "Read the answering node's configuration", config),
     ]
 }

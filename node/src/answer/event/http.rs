@@ -25,7 +25,7 @@ const QUIET_MS: u64 = 15_000;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::new(GET, "/v1/events", "read_events", "Read what happens, as it happens or a page at a time", read)
+        Route::new(GET, "/v1/events", "read_events", "Read events, as a stream or a page at a time", read)
             .tried_with("?from=0"),
     ]
 }
@@ -52,7 +52,7 @@ impl Output for Events {
     fn describe(operation: &mut Operation<'_>) {
         Found::<EventPage>::describe(operation);
         let item = operation.schema::<EventView>();
-        let words = "One an event; its id is the sequence, its type the kind.";
+        let words = "One message per event: its id is the sequence number, and its type is the event's kind.";
         let schema = json!({ "type": "string", "description": words, "x-item": item });
         operation.gives(StatusCode::OK, "What was asked for.", Form::Events.media_type(), schema);
         operation.refuses(&[StatusCode::GONE]);
@@ -68,7 +68,7 @@ impl Output for Events {
 
 async fn read(asked: Asked, (Query(wanted), wish): (Query<FromWhere>, Wish)) -> Answer<Events> {
     let last = wish.last_event.map(|last| last.parse::<u64>()).transpose();
-    let last = last.map_err(|_| Problem::invalid("read Last-Event-ID: it is no sequence of an event"))?;
+    let last = last.map_err(|_| Problem::invalid("read Last-Event-ID: it is not the sequence number of an event"))?;
     let from = last.map(|last| last.saturating_add(1)).or(wanted.from);
     let timeout_ms = wanted.wait_ms.unwrap_or(0);
     let query = EventsQuery { from, limit: wanted.limit, timeout_ms, read: ReadLevel::Linearizable };

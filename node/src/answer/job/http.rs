@@ -34,16 +34,22 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::new(GET, "/v1/jobs", "list_jobs", "List jobs, a page at a time", list)
             .tried_with("?state=queued,running&limit=10"),
         Route::new(GET, "/v1/jobs/{id}", "get_job", "Read one job in full", info),
-        Route::new(GET, "/v1/jobs/{id}/wait", "wait_for_job", "Read a job once it has ended, or the time is up", wait)
+        Route::new(GET, "/v1/jobs/{id}/wait", "wait_for_job", "Wait until a job has ended or the timeout passes", wait)
             .tried_with("?timeout_ms=10000"),
         Route::new(GET, "/v1/jobs/{id}/logs", "read_logs", "Read what a job prints, as it comes", read_logs)
             .tried_with("?follow=true"),
-        Route::new(GET, "/v1/jobs/{id}/explain", "explain_job", "Tell why a job does not run yet, or where", explain),
+        Route::new(
+            GET,
+            "/v1/jobs/{id}/explain",
+            "explain_job",
+            "Explain why a job is waiting, or where it runs",
+            explain,
+        ),
         Route::new(GET, "/v1/jobs/{id}/history", "get_job_history", "Read a job's attempts and events", history),
         Route::new(POST, "/v1/jobs/{id}/cancel", "cancel_job", "Stop a job, or keep it from starting", cancel),
-        Route::new(POST, "/v1/jobs/{id}/retry", "retry_job", "Submit a job anew that has ended", retry),
-        Route::new(POST, "/v1/jobs/{id}/pause", "pause_job", "Hold a job back; what runs goes on", pause),
-        Route::new(POST, "/v1/jobs/{id}/resume", "resume_job", "Let a job start that was held back", resume),
+        Route::new(POST, "/v1/jobs/{id}/retry", "retry_job", "Resubmit a job that has ended", retry),
+        Route::new(POST, "/v1/jobs/{id}/pause", "pause_job", "Pause a job; a running attempt continues", pause),
+        Route::new(POST, "/v1/jobs/{id}/resume", "resume_job", "Resume a paused job", resume),
     ]
 }
 

@@ -56,8 +56,11 @@ impl Dispatch {
         bounded(attempt, &[("prefix", query.prefix.len(), ID_BYTES)])?;
         let prefix = canonical_prefix(&query.prefix).filter(|prefix| !prefix.is_empty());
         let prefix = prefix.ok_or_else(|| {
-            ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {:?} begins no job's id", query.prefix))
-                .hint("Ids are digits and letters without i, l, o and u.")
+            ErrorBody::new(
+                ErrorCode::InvalidRequest,
+                format!("{attempt}: {:?} is not the start of a job id", query.prefix),
+            )
+            .hint("Ids are digits and letters without i, l, o and u.")
         })?;
         let reading = self.read(attempt, query.read).await?;
         let found = matches(&reading, &prefix)?;
@@ -269,8 +272,8 @@ fn lengths(query: &ListQuery) -> [(&'static str, usize, usize); 7] {
 fn cursor(cursor: Option<&str>) -> Result<Option<JobId>, ErrorBody> {
     let Some(text) = cursor else { return Ok(None) };
     let job: JobId = text.parse().map_err(|error| {
-        ErrorBody::new(ErrorCode::InvalidRequest, format!("list jobs: the cursor is none: {error}"))
-            .hint("Use the cursor that came with the page before.")
+        ErrorBody::new(ErrorCode::InvalidRequest, format!("list jobs: the cursor is invalid: {error}"))
+            .hint("Use the cursor of the previous page.")
     })?;
     Ok(Some(job))
 }

@@ -80,7 +80,7 @@ pub(super) fn words(
             Some(format!("no {taker} can take it now: {}", each.join(", ")))
         }
         Waiting::Cap(max) => {
-            Some(format!("its array runs at most {} at once, and as many hold a place", view::tasks(max)))
+            Some(format!("its array runs at most {} at once, and has reached that limit", view::tasks(max)))
         }
         Waiting::Retries(1) => Some("another task of its array waits for its next attempt".into()),
         Waiting::Retries(tasks) => Some(format!("{tasks} other tasks of its array wait for their next attempt")),

@@ -29,7 +29,8 @@ impl Input for AgentAt {
     async fn read(_: &Asked, received: &mut Received) -> Answer<Self> {
         let text = received.segment();
         let (function, key) = text.split_once('/').ok_or_else(|| {
-            Problem::invalid(format!("{text:?} names no key")).hint("Write FUNCTION%2FKEY, such as chat%2Fann.")
+            Problem::invalid(format!("{text:?} is not a function with a key"))
+                .hint("Write FUNCTION%2FKEY, such as chat%2Fann.")
         })?;
         Ok(Self { function: function.to_owned(), key: key.to_owned() })
     }
@@ -39,8 +40,8 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::new(GET, "/v1/agents", "list_agent_keys", "List functions with their keys, a page at a time", list),
         Route::new(GET, "/v1/agents/{agent}", "get_agent", "Read one with its last calls", show),
-        Route::new(GET, "/v1/agents/{agent}/state", "get_agent_state", "Read what it remembers", state),
-        Route::new(POST, "/v1/agents/{agent}/state", "change_agent_state", "Change what it remembers", change)
+        Route::new(GET, "/v1/agents/{agent}/state", "get_agent_state", "Read its state", state),
+        Route::new(POST, "/v1/agents/{agent}/state", "change_agent_state", "Change its state", change)
             .tried_with(r#"{"to": null}"#),
     ]
 }

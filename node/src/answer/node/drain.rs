@@ -35,7 +35,7 @@ impl Dispatch {
             (false, _) => "undrain a node",
         };
         if !draining && (deadline_ms.is_some() || reason.is_some() || leaves || shrinks) {
-            let message = format!("{attempt}: a deadline, a reason and leaving are a drain's");
+            let message = format!("{attempt}: a deadline, a reason and leaving are valid only for a drain");
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint("Drain it, or leave these out."));
         }
         // A node that registered just now may not be known here yet.
@@ -76,9 +76,10 @@ impl Dispatch {
         if !is_needed {
             return Ok(());
         }
-        let message = format!("{attempt}: {name} votes on the ledger, and no other node can take its vote");
-        Err(ErrorBody::new(ErrorCode::NodeVotes, message)
-            .hint(format!("Start another node first, or go on with fewer votes: quorla node leave {name} --shrink")))
+        let message = format!("{attempt}: {name} is a voter, and no other node can take its vote");
+        Err(ErrorBody::new(ErrorCode::NodeVotes, message).hint(format!(
+            "Start another node first, or continue with fewer voters: quorla node leave {name} --shrink"
+        )))
     }
 
     /// Looks again whenever something was applied; answers when nothing runs there, nobody drains it, or the time is up.

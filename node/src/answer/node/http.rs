@@ -17,9 +17,15 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::new(GET, "/v1/nodes", "list_nodes", "List every node by name", list),
         Route::new(GET, "/v1/nodes/{name}", "get_node", "Read one node in full, with what runs there", info),
-        Route::new(POST, "/v1/nodes/{name}/drain", "drain_node", "Give a node nothing new", drain)
+        Route::new(POST, "/v1/nodes/{name}/drain", "drain_node", "Drain a node", drain)
             .tried_with(r#"{"reason": "new disks", "deadline_ms": 600000}"#),
-        Route::new(POST, "/v1/nodes/{name}/undrain", "undrain_node", "Let a node take work again", undrain),
+        Route::new(
+            POST,
+            "/v1/nodes/{name}/undrain",
+            "undrain_node",
+            "Undrain a node, so that it takes jobs again",
+            undrain,
+        ),
     ]
 }
 

@@ -59,21 +59,21 @@ impl Output for Logs {
     fn describe(operation: &mut Operation<'_>) {
         let piece = operation.schema::<OutputPiece>();
         let pieces = |words: &str| json!({ "type": "string", "description": words, "x-item": piece });
-        let bytes = json!({ "type": "string", "description": "The bytes alone, without word of what is missing." });
+        let bytes = json!({ "type": "string", "description": "Only the bytes; gaps are not marked." });
         let forms = [
             (
                 Form::Lines,
                 pieces(
-                    "A piece a line. `restarted` says that the output of a call starts over: discard what came before.",
+                    "One piece per line. `restarted` means that a call's output starts over: discard earlier pieces.",
                 ),
             ),
             (Form::Text, bytes),
-            (Form::Events, pieces("A piece an event; the last one, `ended`, has the job.")),
+            (Form::Events, pieces("One piece per event; the last one, `ended`, has the job.")),
         ];
         for (form, schema) in forms {
             operation.gives(StatusCode::OK, "The output, as it comes.", form.media_type(), schema);
         }
-        operation.ends(StatusCode::NO_CONTENT, "Nothing follows the last event that came.");
+        operation.ends(StatusCode::NO_CONTENT, "There are no events after the last one received.");
     }
 
     fn respond(self) -> Response {
@@ -245,7 +245,9 @@ fn place(what: &str, text: &str) -> Answer<OutputPlace> {
     let place = text.split_once('.').and_then(|(attempt, sequence)| {
         Some(OutputPlace { attempt: attempt.parse().ok()?, sequence: sequence.parse().ok()? })
     });
-    place.ok_or_else(|| Problem::invalid(format!("read {what}: {text:?} is no place such as 1.20: ATTEMPT.SEQUENCE")))
+    place.ok_or_else(|| {
+        Problem::invalid(format!("read {what}: {text:?} is not a position of the form ATTEMPT.SEQUENCE, such as 1.20"))
+    })
 }
 
 const fn after(place: OutputPlace) -> OutputPlace {

@@ -93,7 +93,7 @@ impl Measuring<'_> {
             }
         });
         if let Err(error) = read {
-            tracing::debug!(%error, "what became of some jobs is not measured");
+            tracing::debug!(%error, "the outcomes of some jobs are missing from the metrics");
         }
         metrics::jobs_submitted(happened.submitted.iter().map(|(_, jobs)| jobs).sum());
         let mut tallies = self.tallies(&happened);

@@ -46,7 +46,7 @@ pub(crate) fn registered(attempt: &str, functions: Vec<Function>, own: Labels) -
         return Err(invalid("it offers no function".to_owned()).hint("Name at least one."));
     }
     if let Some(label) = own.keys().find(|label| label.starts_with(RESERVED_LABEL_PREFIX)) {
-        return Err(invalid(format!("the label {label:?} is one that only Quorla sets")).hint("Use another name."));
+        return Err(invalid(format!("the label {label:?} is reserved for Quorla")).hint("Use another name."));
     }
     let mut labels = own;
     for function in functions {
@@ -107,7 +107,7 @@ mod tests {
         for (functions, labels, why) in [
             (many(0), Labels::new(), "no function"),
             (many(FUNCTIONS_MAX + 1), Labels::new(), "number of functions"),
-            (many(1), own("quorla.limits.cpu"), "only Quorla"),
+            (many(1), own("quorla.limits.cpu"), "reserved for Quorla"),
             (vec![function("a b", None)], Labels::new(), "\"a b\""),
             (vec![function("a", Some(""))], Labels::new(), "version"),
             (vec![function("a", Some("1")), function("a", Some("2"))], Labels::new(), "twice"),

@@ -24,7 +24,7 @@ struct WorkerAt(RequestId);
 
 impl Input for WorkerAt {
     fn describe(operation: &mut Operation<'_>) {
-        operation.segment("The id that the worker has drawn.");
+        operation.segment("The id that the worker has chosen.");
         operation.refuses(&[StatusCode::GONE]);
     }
 
@@ -37,18 +37,18 @@ impl Input for WorkerAt {
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::new(GET, "/v1/workers", "list_workers", "List every worker by name", list),
-        Route::new(POST, "/v1/workers", "open_worker", "Begin to run functions", open).tried_with(
+        Route::new(POST, "/v1/workers", "open_worker", "Register a worker", open).tried_with(
             r#"{"worker": "7k3v9x2m4p8q1r5t-01jd2x4k7m", "name": "w1", "functions": [{"name": "resize"}], "slots": 4}"#,
         ),
-        Route::new(POST, "/v1/workers/{id}/work", "take_work", "Wait for something to do", take)
+        Route::new(POST, "/v1/workers/{id}/work", "take_work", "Wait for calls to run or stop", take)
             .tried_with(r#"{"after": 0, "timeout_ms": 10000}"#),
-        Route::new(POST, "/v1/workers/{id}/reports", "report_work", "Tell how calls ended or get on", report)
+        Route::new(POST, "/v1/workers/{id}/reports", "report_work", "Report the results and progress of calls", report)
             .tried_with(r#"{"ends": [{"job": "7k3v9x2m4p8q1r5t-01jd2x4k7m", "fence": 12, "outcome": {"done": "5"}}]}"#),
         Route::new(
             POST,
             "/v1/workers/{id}/output",
             "report_output",
-            "Tell what calls printed, before their ends",
+            "Report what calls printed, before their results",
             print,
         )
         .tried_with(r#"{"output": [{"job": "7k3v9x2m4p8q1r5t-01jd2x4k7m", "fence": 12, "text": "half of it\n"}]}"#),

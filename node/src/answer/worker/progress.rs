@@ -53,7 +53,7 @@ impl Progresses {
             }
             let told = join_all(commands.into_iter().map(|command| consensus.propose(Lane::Client, command))).await;
             if let Some(error) = told.into_iter().find_map(Result::err) {
-                tracing::debug!(%error, "how far some calls are is not known");
+                tracing::debug!(%error, "the progress of some calls was not recorded");
             }
             sleep(PAUSE).await;
         }

@@ -21,8 +21,8 @@ pub(crate) struct JobAt(pub(crate) JobId);
 impl Input for JobAt {
     fn describe(operation: &mut Operation<'_>) {
         operation.segment(
-            "The id, or as much of its beginning as no other has; or the name, which means the newest job that has it. \
-             Of a task of an array: ARRAY%2FINDEX.",
+            "The job's id, a unique prefix of it, or a name, which means the newest job with that name. \
+             For a task of an array: ARRAY%2FINDEX.",
         );
         operation.refuses(&[StatusCode::CONFLICT]);
     }

@@ -37,7 +37,7 @@ impl Output for Accepted {
         let schema = operation.schema::<Submitted>();
         operation.gives(
             StatusCode::OK,
-            "The idempotency key led to one that was accepted before.",
+            "A job with this idempotency key was accepted before.",
             Form::Json.media_type(),
             schema,
         );
@@ -58,7 +58,7 @@ pub(super) enum Jobs {
 impl Input for Jobs {
     fn describe(operation: &mut Operation<'_>) {
         let schema = operation.schema::<JobRequest>();
-        let lines = json!({ "type": "string", "description": "A job a line.", "x-item": schema });
+        let lines = json!({ "type": "string", "description": "One job per line.", "x-item": schema });
         operation.takes(Form::Json.media_type(), schema, true);
         operation.takes(LINES, lines, true);
     }
@@ -82,8 +82,8 @@ impl Output for Taken {
     fn describe(operation: &mut Operation<'_>) {
         let [accepted, refused] = [operation.schema::<Submitted>(), operation.schema::<Problem>()];
         let schema =
-            json!({ "type": "string", "description": "A line for each.", "x-item": { "anyOf": [accepted, refused] } });
-        let words = "What became of each line; or the job that was accepted before with this idempotency key.";
+            json!({ "type": "string", "description": "One line per job.", "x-item": { "anyOf": [accepted, refused] } });
+        let words = "The result for each line; or the job that was accepted before with this idempotency key.";
         operation.gives(StatusCode::OK, words, LINES, schema);
         Accepted::describe(operation);
     }
@@ -119,7 +119,7 @@ async fn send(asked: &Asked, submit: Submit) -> Answer<Submitted> {
 async fn submit_lines(asked: Asked, body: Body) -> Answer<Live> {
     let mut lines = Box::pin(lines(body, asked.body_bytes_max()));
     // Before the answer begins: a client may wait for a word before it sends anything.
-    let first = lines.next().await.ok_or_else(|| Problem::invalid("submit jobs: there is no line"))??;
+    let first = lines.next().await.ok_or_else(|| Problem::invalid("submit jobs: the body has no lines"))??;
     let mut job_ids = JobIds::default();
     let answers = stream::iter([Ok(first)]).chain(lines).map(move |read| {
         let asked = asked.clone();

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use rocksdb::{DB, DBCompressionType, DBRecoveryMode, LogLevel, Options, ReadOptions, WriteBufferManager};
 use rustix::process::{Resource, getrlimit};
 
-use super::blobs::{self, EarlierBlobs};
+use super::blobs;
 use super::last_write::LastWrite;
 use super::mark::{self, GroupMark, MarkFile};
 use super::writer::{Job, Writer};
@@ -127,7 +127,6 @@ impl LogDatabase {
         let marks = MarkFile::open(path).map_err(mark_error)?;
         let last_write = LastWrite::open(path).map_err(mark_error)?;
         let rocks_path = path.join("rocks");
-        let earlier_blobs = EarlierBlobs::list(&rocks_path);
         let rocks = DB::open(&options(buffers), &rocks_path).map_err(|error| open_error(path, &error))?;
         let shared = Arc::new(Progress::default());
         assert_effective_options(&rocks_path)?;
@@ -143,7 +142,7 @@ impl LogDatabase {
         if let Some(loss) = loss {
             return Err(LogDatabaseError::Lost { path: path.to_path_buf(), loss });
         }
-        earlier_blobs.delete_unfinished();
+        blobs::delete_unused(&database.rocks);
         database.writer.start(marks).map_err(mark_error)?;
         Ok(Arc::new(database))
     }
@@ -237,12 +236,11 @@ pub(super) fn options(buffers: &WriteBufferManager) -> Options {
     options.set_recycle_log_file_num(RECYCLED_FILES);
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     options.set_paranoid_checks(true);
-    blobs::enable(&mut options);
     quiet(&mut options);
     options
 }
 
-/// What both databases have in common: little memory, little noise.
+/// The options that both databases share: few threads and open files, and a short RocksDB log.
 pub(crate) fn quiet(options: &mut Options) {
     options.set_max_background_jobs(2);
     options.set_max_open_files(open_files_max(getrlimit(Resource::Nofile).current));
@@ -261,8 +259,8 @@ fn open_files_max(of_process: Option<u64>) -> i32 {
     eighth.unwrap_or(i32::MAX).max(OPEN_FILES_MIN)
 }
 
-/// Reads every block, so that its checksum is checked, and shows each record: opening a database looks at a few of them
-/// only, and what is damaged must be known before it is relied on (R2).
+/// Visits every record, which also verifies the checksum of every block. Opening a database reads only a few blocks, and
+/// damage must be found before the data is used (R2).
 pub(crate) fn read_all(rocks: &DB, mut visit: impl FnMut(&[u8], &[u8])) -> Result<(), rocksdb::Error> {
     let mut options = ReadOptions::default();
     options.fill_cache(false);
@@ -285,7 +283,7 @@ fn open_error(path: &Path, error: &rocksdb::Error) -> LogDatabaseError {
     LogDatabaseError::Unreadable { path, source: io::Error::other(error.to_string()) }
 }
 
-/// RocksDB turns recycling off without a word under other recovery modes; its OPTIONS file says what is in effect.
+/// RocksDB silently turns recycling off under other recovery modes; its OPTIONS file says what is in effect.
 fn assert_effective_options(path: &Path) -> Result<(), LogDatabaseError> {
     let unreadable = |source| LogDatabaseError::Unreadable { path: path.to_path_buf(), source };
     let mut newest = None;

@@ -19,8 +19,7 @@ async fn stopped() -> (tempfile::TempDir, PathBuf) {
         cluster.do_at(0, commands::register(number)).await;
     }
     cluster.node(0).consensus.snapshot().await.unwrap();
-    cluster.do_at(0, commands::noise(10_000)).await;
-    // The log's tables, and a blob file for the large entry, are written when it is opened again.
+    // The log's tables are written when it is opened again.
     cluster.stop(0).await;
     cluster.restart(0).await;
     cluster.do_at(0, commands::register(30)).await;
@@ -51,11 +50,10 @@ async fn start(path: &Path) -> Result<(), StartError> {
 }
 
 /// Files that log and state can't do without: the directory, and how the name begins or ends.
-const NEEDED: [(&str, &str); 9] = [
+const NEEDED: [(&str, &str); 8] = [
     ("log/rocks", "CURRENT"),
     ("log/rocks", "MANIFEST-"),
     ("log/rocks", ".sst"),
-    ("log/rocks", ".blob"),
     ("log/rocks", ".log"),
     ("state/0", "CURRENT_STATE"),
     ("state/0/generation-1", "CURRENT"),

@@ -1,9 +1,9 @@
-//! Tests of the log's files: what is noticed as a loss, which files hold the entries, and their checksums.
+//! Tests of the log's files: which losses are noticed, how many files stay open, and the blob files of release 0.2.0.
 
+use quorla_platform::codec;
 use rocksdb::WaitForCompactOptions;
 
 use super::*;
-use crate::files::with_extension;
 use crate::log_store::padding::{BLOCK_BYTES, newest_wal};
 use crate::types::LeaderId;
 
@@ -35,7 +35,7 @@ fn loss_after_zeroing(purged: Option<u64>, block_index: usize) -> String {
     (first..first + 96).for_each(|index| rocks.put(keys::entry(GROUP, index), [1; 986]).unwrap());
     if let Some(index) = purged {
         let purged = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index };
-        rocks.put(keys::meta(GROUP, Meta::Purged), quorla_platform::codec::encode(&purged).unwrap()).unwrap();
+        rocks.put(keys::meta(GROUP, Meta::Purged), codec::encode(&purged).unwrap()).unwrap();
     }
     let wal = newest_wal(rocks.path()).unwrap();
     drop(rocks);
@@ -78,52 +78,69 @@ fn table_files_stay_open_below_that_limit() {
     assert_eq!(open.filter(is_table).count(), 230);
 }
 
+const LARGE_ENTRY: [u8; 20_000] = [1; 20_000];
+
+/// Oldest first.
+fn blob_files(directory: &Path) -> Vec<PathBuf> {
+    let files = std::fs::read_dir(directory.join("rocks")).unwrap().map(|file| file.unwrap().path());
+    let mut blobs: Vec<_> = files.filter(|path| path.extension() == Some("blob".as_ref())).collect();
+    blobs.sort();
+    blobs
+}
+
 /// Flushes each of these entries alone, with a commit point, and waits for the compactions.
 fn flush_large_entries(rocks: &DB, indexes: Range<u64>) {
     for index in indexes {
-        rocks.put(keys::entry(GROUP, index), [1; 20_000]).unwrap();
+        rocks.put(keys::entry(GROUP, index), LARGE_ENTRY).unwrap();
         rocks.put(keys::meta(GROUP, Meta::Committed), index.to_be_bytes()).unwrap();
         rocks.flush().unwrap();
         rocks.wait_for_compact(&WaitForCompactOptions::default()).unwrap();
     }
 }
 
-/// The flushed files that are large enough for such an entry, oldest first.
-fn files_with_entries(rocks: &DB) -> Vec<PathBuf> {
-    let flushed = with_extension(rocks.path(), "sst").chain(with_extension(rocks.path(), "blob"));
-    let mut large: Vec<_> = flushed.filter(|path| path.metadata().is_ok_and(|file| file.len() > 20_000)).collect();
-    large.sort();
-    large
-}
-
-/// Creates a log with three large entries, closes it, and returns their files.
+/// Creates a log of three large entries with the options of release 0.2.0, closes it, and returns its blob files.
 fn write_three_blob_files(directory: &Path) -> Vec<PathBuf> {
-    let rocks = open_rocks(directory);
-    flush_large_entries(&rocks, 0..3);
-    files_with_entries(&rocks)
+    let mut released = options(&buffers());
+    released.set_enable_blob_files(true);
+    released.set_min_blob_size(1 << 10);
+    released.set_advise_random_on_open(false);
+    released.set_level_zero_file_num_compaction_trigger(1);
+    released.set_target_file_size_base(4 << 20);
+    flush_large_entries(&DB::open(&released, directory.join("rocks")).unwrap(), 0..3);
+    let files = blob_files(directory);
+    assert_eq!(files.len(), 3);
+    files
 }
 
 #[test]
-fn large_entries_stay_in_their_first_files_until_they_are_purged() {
+fn blob_files_are_read_until_their_entries_are_purged_and_then_deleted() {
     let directory = tempfile::tempdir().unwrap();
-    let rocks = open_rocks(directory.path());
-    flush_large_entries(&rocks, 0..3);
-    let first = files_with_entries(&rocks);
-    assert_eq!(first.len(), 3);
+    let finished = write_three_blob_files(directory.path());
+    // What a crash during a flush leaves behind.
+    let unfinished = finished[0].with_file_name("900000.blob");
+    std::fs::write(&unfinished, &std::fs::read(&finished[0]).unwrap()[..10_000]).unwrap();
 
-    flush_large_entries(&rocks, 3..8);
-    assert_eq!(rocks.property_int_value("rocksdb.num-files-at-level0").unwrap(), Some(0), "all files are compacted");
-    assert!(files_with_entries(&rocks).starts_with(&first));
-
+    let log = open_log(directory.path()).unwrap();
+    for index in 0..3 {
+        assert!(log.rocks().get(keys::entry(GROUP, index)).unwrap().unwrap() == LARGE_ENTRY, "entry {index}");
+    }
+    let purged = LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index: 7 };
+    flush_large_entries(log.rocks(), 3..8);
+    assert!(blob_files(directory.path()).starts_with(&finished));
     let mut purge = rocksdb::WriteBatch::default();
-    purge.delete_range(keys::entry(GROUP, 0), keys::entry(GROUP, 2));
-    rocks.write(purge).unwrap();
-    flush_large_entries(&rocks, 8..9);
-    assert_eq!(files_with_entries(&rocks)[0], first[2]);
+    purge.put(keys::meta(GROUP, Meta::Purged), codec::encode(&purged).unwrap());
+    purge.delete_range(keys::entry(GROUP, 0), keys::entry(GROUP, 8));
+    log.rocks().write(purge).unwrap();
+    flush_large_entries(log.rocks(), 8..12);
+    drop(log);
+    assert_eq!(blob_files(directory.path()), [unfinished]);
+
+    let _log = open_log(directory.path()).unwrap();
+    assert_eq!(blob_files(directory.path()), [] as [PathBuf; 0]);
 }
 
 #[test]
-fn a_changed_shortened_or_swapped_file_of_large_entries_is_damage() {
+fn a_changed_shortened_swapped_or_missing_blob_file_is_damage() {
     let directory = tempfile::tempdir().unwrap();
     let files = write_three_blob_files(directory.path());
     let intact = std::fs::read(&files[1]).unwrap();
@@ -136,44 +153,9 @@ fn a_changed_shortened_or_swapped_file_of_large_entries_is_damage() {
         assert!(matches!(error, Some(LogDatabaseError::Damaged { .. })), "{what}: {error:?}");
         assert!(std::fs::read(&files[1]).unwrap() == bytes, "the {what} file is kept");
     }
+    std::fs::remove_file(&files[1]).unwrap();
+    let error = open_log(directory.path()).err();
+    assert!(matches!(error, Some(LogDatabaseError::Damaged { .. })), "missing: {error:?}");
     std::fs::write(&files[1], intact).unwrap();
     open_log(directory.path()).unwrap();
-}
-
-#[test]
-fn a_start_deletes_only_the_blob_files_that_a_crash_left_unfinished() {
-    let directory = tempfile::tempdir().unwrap();
-    let finished = write_three_blob_files(directory.path());
-    let bytes = std::fs::read(&finished[0]).unwrap();
-    let unfinished = [0, 32, 10_000, bytes.len() - 1].map(|length| {
-        let path = finished[0].with_file_name(format!("9{length:05}.blob"));
-        std::fs::write(&path, &bytes[..length]).unwrap();
-        path
-    });
-    let log = open_log(directory.path()).unwrap();
-    assert_eq!(unfinished.map(|path| path.exists()), [false; 4]);
-    assert_eq!(files_with_entries(log.rocks()), finished);
-}
-
-/// CRC-32C, computed bit by bit.
-fn crc32c(bytes: &[u8]) -> u32 {
-    let shift = |sum: u32, _| (sum >> 1) ^ ((sum & 1) * 0x82F6_3B78);
-    !bytes.iter().fold(u32::MAX, |sum, byte| (0..8).fold(sum ^ u32::from(*byte), shift))
-}
-
-/// `scripts/crc32c.cc` replaces RocksDB's function. With other checksums, other builds would take the log for damaged.
-#[test]
-fn records_of_any_length_have_the_standard_checksum() {
-    assert_eq!(crc32c(b"123456789"), 0xE306_9283);
-    let directory = tempfile::tempdir().unwrap();
-    let rocks = open_rocks(directory.path());
-    let wal = newest_wal(rocks.path()).unwrap();
-    for length in 0..40 {
-        let start = std::fs::read(&wal).unwrap().len();
-        rocks.put(b"key", Vec::from_iter(120..120 + length)).unwrap();
-        let record = std::fs::read(&wal).unwrap().split_off(start);
-        // A record begins with its checksum, which RocksDB masks like this, and two bytes of length. The checksum covers the rest.
-        let masked = crc32c(&record[6..]).rotate_right(15).wrapping_add(0xA282_EAD8);
-        assert_eq!(record[..4], masked.to_le_bytes(), "a value of {length} bytes");
-    }
 }

@@ -10,9 +10,6 @@ pub struct GroupId(pub u16);
 /// First table tag that belongs to this crate instead of the ledger.
 pub(crate) const OWN_TAG_MIN: u8 = 0xF0;
 
-/// The key of the applied log id and the membership, without the group.
-pub(crate) const APPLIED: [u8; 1] = [OWN_TAG_MIN];
-
 const ENTRY: u8 = b'L';
 const META: u8 = b'M';
 const ENTRY_KEY_BYTES: usize = 11;
@@ -53,22 +50,13 @@ pub(crate) fn entry_of(key: &[u8]) -> Option<(GroupId, u64)> {
 
 /// The key of a ledger record in the state database.
 pub(crate) fn state(group: GroupId, key: &[u8]) -> Vec<u8> {
-    let mut whole = Vec::with_capacity(2 + key.len());
-    write_state(&mut whole, group, key);
-    whole
+    [group.0.to_be_bytes().as_slice(), key].concat()
 }
 
-/// The same into `whole`, in the place of what was there.
-pub(crate) fn write_state(whole: &mut Vec<u8>, group: GroupId, key: &[u8]) {
-    whole.clear();
-    whole.extend_from_slice(&group.0.to_be_bytes());
-    whole.extend_from_slice(key);
-}
-
-/// Where the applied log id and the membership lie.
+/// The key of the applied log id and the membership.
 pub(crate) fn applied(group: GroupId) -> [u8; 3] {
     let [high, low] = group.0.to_be_bytes();
-    [high, low, APPLIED[0]]
+    [high, low, OWN_TAG_MIN]
 }
 
 /// The ledger key inside a state key of this group; `None` for other groups and for our own records.

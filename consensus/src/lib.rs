@@ -11,7 +11,6 @@ mod damage;
 pub mod directory;
 mod error;
 mod fatal;
-mod files;
 mod forwarded;
 mod handover;
 mod keeper;

@@ -1,8 +1,7 @@
 //! The state of one group: the ledger's tables in RocksDB, its hot state in memory, one applied index over both.
 //!
 //! Writes go without a WAL, because the Raft log is one; the applied id, the membership and the ledger's changes
-//! are one batch (R4). While the tables have no readers, one batch holds many entries. The hot state and the database are replaced
-//! as one when a snapshot is installed (R3).
+//! are one batch (R4). The hot state and the database are replaced together when a snapshot is installed (R3).
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,10 +22,8 @@ use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 mod apply;
 mod checksums;
-mod compaction;
 mod content_hash;
 mod database;
-mod deletions;
 mod error;
 mod first_keys;
 mod install;
@@ -75,12 +72,11 @@ pub(crate) struct Shared {
     hot: Mutex<Hot>,
     pub(crate) shelf: Shelf,
     applied: watch::Sender<u64>,
-    viewed: watch::Sender<u64>,
     newest: view::Newest,
     content_hash: content_hash::Hashing,
 }
 
-/// What changes together: never one without the others.
+/// The parts of the state that change together, under one lock.
 pub(crate) struct Hot {
     pub(crate) ledger: Ledger,
     pub(crate) database: Arc<StateDb>,
@@ -117,16 +113,22 @@ impl StateStore {
         let shelf = Shelf::open(&options.directory.join("snapshots"))?;
         shelf.drop_damaged_beyond(hot.applied);
         let applied = watch::Sender::new(hot.applied.map_or(0, |applied| applied.index));
-        let (newest, content_hash) = (view::Newest::default(), content_hash::Hashing::default());
-        let (hot, viewed) = (Mutex::new(hot), watch::Sender::new(0));
-        Ok(Self { shared: Arc::new(Shared { options, hot, shelf, applied, viewed, newest, content_hash }) })
+        let shared = Shared {
+            options,
+            hot: Mutex::new(hot),
+            shelf,
+            applied,
+            newest: view::Newest::default(),
+            content_hash: content_hash::Hashing::default(),
+        };
+        Ok(Self { shared: Arc::new(shared) })
     }
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {
         &self.shared
     }
 
-    /// Whether nobody else holds this state any more.
+    /// Whether this is the only remaining clone.
     pub(crate) fn is_last_handle(&self) -> bool {
         Arc::strong_count(&self.shared) == 1
     }
@@ -138,19 +140,10 @@ impl StateStore {
 
     /// A consistent view of the tables as they are now.
     pub fn view(&self) -> Result<View, ViewError> {
-        self.shared.newest.view(|| {
-            let view = View::new(self.shared.written_database().map_err(ViewError::new)?)?;
-            self.shared.viewed.send_replace(view.applied_index());
-            Ok(view)
-        })
+        self.shared.newest.view(|| View::new(self.shared.database()))
     }
 
-    /// The applied index of the newest view; 0 before the first one.
-    pub fn viewed(&self) -> watch::Receiver<u64> {
-        self.shared.viewed.subscribe()
-    }
-
-    /// The applied index, as a doorbell.
+    /// Watches the applied index.
     pub fn applied(&self) -> watch::Receiver<u64> {
         self.shared.applied.subscribe()
     }
@@ -164,19 +157,19 @@ impl StateStore {
         self.shared.hot().applied
     }
 
-    /// Up to where an install brought this state, if one did.
+    /// The last log id of the snapshot that this state was installed from, if any.
     pub(crate) fn installed_log_id(&self) -> Option<LogId> {
         self.shared.hot().database.current().installed
     }
 
-    /// Who takes part, as the last applied entry has it.
+    /// The membership as of the last applied entry.
     pub(crate) fn membership(&self) -> crate::types::Membership {
         self.shared.hot().membership.membership().clone()
     }
 
-    /// The hash of everything here. Blocks.
+    /// The hash of all records. Blocks.
     pub(crate) fn hash_content(&self) -> Result<ContentHash, StateError> {
-        let database = self.shared.written_database()?;
+        let database = self.shared.database();
         let index = database.applied()?.log_id.map_or(0, |last| last.index);
         content_hash::of_database(database.rocks(), self.shared.options.group, index)
             .map_err(StateError::rocks("read", database.path()))
@@ -191,7 +184,7 @@ impl StateStore {
     /// Builds a snapshot and puts it on the shelf. Blocks. A failure discards it and is no more than that (R22), unless
     /// it found the state itself damaged.
     pub(crate) fn build_snapshot(&self, purpose: Purpose) -> Result<Arc<KeptSnapshot>, StateError> {
-        let database = self.shared.written_database()?;
+        let database = self.shared.database();
         let since = Instant::now();
         let built = self.shared.shelf.build(&database, self.shared.options.group, purpose);
         metrics::snapshot_built(since.elapsed());
@@ -203,7 +196,7 @@ impl StateStore {
 
     /// Makes everything that was applied durable, so that a restart replays little. Blocks.
     pub(crate) fn flush(&self) -> Result<(), StateError> {
-        self.shared.written_database()?.flush()
+        self.shared.database().flush()
     }
 }
 
@@ -212,11 +205,8 @@ impl Shared {
         self.hot.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The database, after all collected changes were written to it. If that fails, the node stops (R22).
-    fn written_database(&self) -> Result<Arc<StateDb>, StateError> {
-        let database = Arc::clone(&self.hot().database);
-        database.write_collected().inspect_err(|error| drop(self.fatal("write", error)))?;
-        Ok(database)
+    fn database(&self) -> Arc<StateDb> {
+        Arc::clone(&self.hot().database)
     }
 
     /// Publishes the index of a stored entry. Later views include its changes.
@@ -225,7 +215,7 @@ impl Shared {
         self.applied.send_replace(index);
     }
 
-    /// Other tables are here, up to that index.
+    /// Publishes the index of an installed snapshot. Later views read the new database.
     fn tell_installed(&self, index: u64) {
         self.newest.replace();
         self.applied.send_replace(index);
@@ -302,7 +292,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     async fn build_snapshot(
         &mut self,
     ) -> Result<openraft::alias::SnapshotOf<TypeConfig, Arc<KeptSnapshot>>, io::Error> {
-        // Our own task built it a moment ago, where a failure only costs the snapshot; openraft would end the node.
+        // Our own task has just built this one. There, a failure costs only the snapshot; here, openraft would stop the node.
         if let Some(kept) = self.state.shared.shelf.take_prepared() {
             return Ok(Snapshot { meta: kept.meta().clone(), snapshot: kept });
         }
@@ -312,7 +302,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             .map_err(io::Error::other)?;
         let kept = match built {
             Ok(kept) => kept,
-            // openraft would stop the node for an error, and an older snapshot does for now.
+            // openraft would stop the node for an error, and an older snapshot is enough for now.
             Err(error) => {
                 let reason = chain(&error);
                 tracing::warn!(reason, "a snapshot failed, an older one is used if there is one");

@@ -110,11 +110,6 @@ impl<'p> Batch<'p> {
         self.time
     }
 
-    /// The size of all commands together.
-    pub(crate) const fn bytes(&self) -> usize {
-        self.commands.len()
-    }
-
     /// The bytes of each command, in order.
     pub fn commands(&self) -> impl Iterator<Item = &'p [u8]> + use<'p> {
         let mut rest = self.commands;

@@ -24,7 +24,7 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 /// Encodes a value at the end of `bytes`. Returns the version that it takes to read the value.
-pub(crate) fn append<T: Serialize>(bytes: &mut Vec<u8>, value: &T) -> u8 {
+fn append<T: Serialize>(bytes: &mut Vec<u8>, value: &T) -> u8 {
     GROWTH.encode(value, bytes).expect("the ledger's types have nothing that bincode cannot encode")
 }
 

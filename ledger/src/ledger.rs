@@ -24,7 +24,6 @@ use crate::{
     record::{DepartedRecord, JobRecord, MetaRecord, NodeRecord},
     reply::{Refusal, Reply},
     spec::Resources,
-    tables::Key,
     trust::Trust,
     units::Millis,
 };
@@ -35,11 +34,6 @@ use crate::{
 pub trait Records {
     /// The value under a key of [`crate::tables`].
     fn read(&self, key: &[u8]) -> Option<Vec<u8>>;
-
-    /// The values under these keys, in the same order. A database finds neighbouring keys faster together than one by one.
-    fn read_many(&self, keys: &[Key]) -> Vec<Option<Vec<u8>>> {
-        keys.iter().map(|key| self.read(key)).collect()
-    }
 }
 
 /// The stored tables, for a rebuild.
@@ -124,7 +118,7 @@ impl Ledger {
         assert!(entry.index > self.meta.index, "entries are applied once, in order");
         self.meta.index = entry.index;
         self.meta.clock = self.meta.clock.max(entry.batch.time());
-        let mut transaction = Transaction::new(self, records, entry.batch.bytes());
+        let mut transaction = Transaction::new(self, records);
         let replies = entry.batch.commands().map(|bytes| apply_command(&mut transaction, bytes)).collect();
         transaction.finish(replies)
     }

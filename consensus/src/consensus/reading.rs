@@ -1,9 +1,6 @@
-//! How fresh what is read here is: the state waits until it has what the reader must see, and nothing is read on a lease
-//! (R13).
+//! Reads of the local state. A read waits until the state has every entry that it must see. No read relies on a lease (R13).
 
 use std::time::Duration;
-
-use tokio::sync::watch;
 
 use super::Consensus;
 use crate::error::{NotLeader, ReadError};
@@ -17,7 +14,7 @@ pub enum ReadLevel {
     Linearizable,
     /// Sees at least this index.
     AtLeast(u64),
-    /// Whatever is here.
+    /// Sees the local state as it is, without waiting.
     Stale,
 }
 
@@ -32,12 +29,6 @@ impl Consensus {
     pub async fn read(&self, level: ReadLevel) -> Result<View, ReadError> {
         self.reach(level).await?;
         Ok(self.state().view()?)
-    }
-
-    /// The applied index of the newest view. Each new view makes this replica write its collected changes, so a reader that can
-    /// wait should read when this rises: it then usually shares another reader's view.
-    pub fn viewed(&self) -> watch::Receiver<u64> {
-        self.state().viewed()
     }
 
     /// Returns once the state here is as fresh as asked for.

@@ -1,11 +1,10 @@
 //! Applies committed entries, one after the other: first to the ledger, then its changes and the applied id are stored
 //! together, then the replies are sent.
 //!
-//! A panic in the ledger ends the process and names the entry, because every replica would meet it (R8).
+//! A panic in the ledger ends the process and names the entry, because it would happen on every replica (R8).
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 
 use openraft::EntryPayload;
 use openraft::storage::ApplyResponder;
@@ -36,13 +35,9 @@ impl Shared {
         failpoints::check("state.apply", &self.options.directory)
             .map_err(|error| self.options.fatal.state("apply an entry to", error))?;
         let (index, since) = (entry.log_id.index, Instant::now());
-        let database = Arc::clone(&self.hot().database);
-        // The collected changes are locked first: if a view is writing them, the hot state stays readable meanwhile.
-        let (done, applied) = self.apply_to_hot(entry, &database.collected())?;
-        // Each view needs all changes written, so collecting them saves nothing while there are readers.
-        let may_collect = !done.wants_content_hash && !self.newest.has_readers();
-        let stored = database.store(&done.changes, &applied, may_collect);
-        stored.map_err(|error| self.fatal("apply an entry to", &error))?;
+        let database = self.database();
+        let (done, applied) = self.apply_to_hot(entry)?;
+        database.write(&done.changes, &applied).map_err(|error| self.fatal("apply an entry to", &error))?;
         failpoints::check("state.applied", &self.options.directory)
             .map_err(|error| self.options.fatal.state("apply an entry to", error))?;
         if done.wants_content_hash {
@@ -57,7 +52,7 @@ impl Shared {
     }
 
     /// Returns what the entry did, and the encoded [`Applied`] after it.
-    fn apply_to_hot(&self, entry: Entry, collected: &Changes) -> io::Result<(Done, Vec<u8>)> {
+    fn apply_to_hot(&self, entry: Entry) -> io::Result<(Done, Vec<u8>)> {
         let mut hot = self.hot();
         let done = match entry.payload {
             EntryPayload::Blank => Done::default(),
@@ -65,15 +60,15 @@ impl Shared {
                 hot.membership = StoredMembership::new(Some(entry.log_id), membership);
                 Done::default()
             }
-            EntryPayload::Normal(payload) => self.apply_batch(entry.log_id.index, &payload, &mut hot, collected)?,
+            EntryPayload::Normal(payload) => self.apply_batch(entry.log_id.index, &payload, &mut hot)?,
         };
         hot.applied = Some(entry.log_id);
         Ok((done, codec::encode(&Applied { log_id: hot.applied, membership: &hot.membership })?))
     }
 
-    fn apply_batch(&self, index: u64, payload: &Payload, hot: &mut Hot, collected: &Changes) -> io::Result<Done> {
+    fn apply_batch(&self, index: u64, payload: &Payload, hot: &mut Hot) -> io::Result<Done> {
         let batch = Batch::parse(&payload.0).map_err(|error| self.refuse_batch(index, error))?;
-        let applied = self.run_ledger(&LedgerEntry { index, batch }, hot, collected)?;
+        let applied = self.run_ledger(&LedgerEntry { index, batch }, hot)?;
         self.heed_signals(index, &applied)?;
         hot.newest_requests.note(&applied.changes);
         hot.database.first_keys.note(index, &applied.changes);
@@ -81,9 +76,9 @@ impl Shared {
         Ok(Done { changes: applied.changes, replies: Replies(applied.replies), wants_content_hash })
     }
 
-    fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot, collected: &Changes) -> io::Result<LedgerApplied> {
+    fn run_ledger(&self, entry: &LedgerEntry<'_>, hot: &mut Hot) -> io::Result<LedgerApplied> {
         let Hot { ledger, database, newest_requests, .. } = hot;
-        let records = StoredRecords::new(database.rocks(), collected, self.options.group, newest_requests);
+        let records = StoredRecords::new(database.rocks(), self.options.group, newest_requests);
         let outcome = catch_unwind(AssertUnwindSafe(|| ledger.apply(entry, &records)));
         if let Some(reason) = records.into_failure() {
             return Err(self.options.fatal.state("read a record of", reason));

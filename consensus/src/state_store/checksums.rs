@@ -19,6 +19,7 @@ fn open_each_file(rocks: &DB) -> Result<(), rocksdb::Error> {
     for first_key in rocks.live_files()?.into_iter().filter_map(|file| file.start_key) {
         let mut options = ReadOptions::default();
         options.fill_cache(false);
+        // A state that release 0.2.0 wrote can have range deletions.
         #[expect(deprecated, reason = "no other option keeps a seek from skipping files that a range deletion covers")]
         options.set_ignore_range_deletions(true);
         options.set_iterate_upper_bound([first_key.as_slice(), &[0]].concat());

@@ -59,8 +59,7 @@ impl FirstKeys {
         let mut bounds = self.lock();
         bounds.index = index;
         for (table, bound) in &mut bounds.tables {
-            let puts = changes.of_table(*table).filter_map(|(key, value)| value.map(|_| key));
-            let Some(put) = puts.min() else { continue };
+            let Some((put, _)) = changes.of_table(*table).find(|(_, value)| value.is_some()) else { continue };
             if put < bound.key.as_slice() {
                 put.clone_into(&mut bound.key);
             }

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use quorla_platform::failpoints;
 use rocksdb::checkpoint::Checkpoint;
 
-use super::{Manifest, StateDb, StateError, compaction};
+use super::{Manifest, StateDb, StateError};
 use crate::keys::GroupId;
 use crate::sealed;
 use crate::types::{LogId, SnapshotMeta};
@@ -232,8 +232,6 @@ impl Shelf {
             failpoints::check("snapshot.built", &self.directory).map_err(StateError::io("build", &unfinished))?;
             let snapshot = self.finish(number, &unfinished, manifest)?;
             self.put(&snapshot);
-            // Snapshots are frequent enough to follow the size of the state.
-            compaction::adjust(database.rocks());
             Ok(snapshot)
         });
         if built.is_err() {

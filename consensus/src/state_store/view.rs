@@ -35,23 +35,23 @@ pub struct View {
     recent: Recent,
 }
 
-/// The view of what was applied last, for all who look before more is.
+/// The view of the last applied entry. All readers share it until the next entry is applied.
 #[derive(Default)]
 pub(super) struct Newest(Mutex<Last>);
 
-/// So many entries may pass without a look before nobody is taken to look: the changes of further ones are not kept.
+/// After this many entries without a reader, the changes of further entries are not kept in memory.
 const UNSEEN_MAX: u8 = 8;
 
 #[derive(Default)]
 struct Last {
     view: Option<View>,
     changes: Recent,
-    /// Entries since the last look.
+    /// Entries since a view was last requested.
     unseen: u8,
 }
 
 impl Newest {
-    /// The newest view; `make` is called where nobody has looked since the last entry.
+    /// The newest view; `make` is called only for the first reader after an entry.
     pub(super) fn view(&self, make: impl FnOnce() -> Result<View, ViewError>) -> Result<View, ViewError> {
         let Last { view, changes, .. } = &mut *self.lock();
         if let Some(view) = view {
@@ -60,12 +60,6 @@ impl Newest {
         let made = make()?;
         let recent = changes.up_to(made.applied_index);
         Ok(view.insert(View { recent, ..made }).clone())
-    }
-
-    /// Whether a view was requested during the last [`UNSEEN_MAX`] entries. Also true for the first ones.
-    pub(super) fn has_readers(&self) -> bool {
-        let last = self.lock();
-        last.view.is_some() || last.unseen <= UNSEEN_MAX
     }
 
     /// Records the changes of a stored entry. Call it before its index is published.
@@ -77,12 +71,12 @@ impl Newest {
             true => std::mem::take(&mut last.changes),
             false => last.changes.push(index, changes),
         };
-        // They take their time to go, and others look meanwhile.
+        // Freeing the view and the changes takes time, so the lock is released first.
         drop(last);
         drop((view, former));
     }
 
-    /// Other tables took the place of all that was written.
+    /// Forgets the view and the recent changes, after a snapshot was installed.
     pub(super) fn replace(&self) {
         let replaced = std::mem::take(&mut *self.lock());
         drop(replaced);
@@ -101,7 +95,7 @@ impl View {
         Ok(Self { snapshot, applied_index, recent: Recent::default() })
     }
 
-    /// The index that this view is of.
+    /// The applied index at which this view was taken.
     pub fn applied_index(&self) -> u64 {
         self.applied_index
     }
@@ -242,7 +236,7 @@ impl Tables for View {
     }
 }
 
-/// The ledger's traits have no room for an error: a state that can't be read ends the process.
+/// The ledger's traits can't return an error, so a state that can't be read ends the process.
 fn give_up(error: &ViewError) -> ! {
     tracing::error!(%error, "the state can not be read, this process ends");
     std::process::abort()

@@ -4,7 +4,7 @@
 
 use std::ops::ControlFlow;
 
-use rocksdb::{DB, DBRawIterator, Direction, ErrorKind, ReadOptions};
+use rocksdb::{DBRawIterator, Direction, ReadOptions};
 
 use crate::keys::{self, GroupId, OWN_TAG_MIN};
 
@@ -71,23 +71,6 @@ pub(super) fn walk(
         }
     }
     records.status()
-}
-
-/// Walks like [`walk`], but gives up after `skipped_max` deleted records and old versions in a row. Returns `false` if it
-/// gave up.
-pub(super) fn try_walk(
-    rocks: &DB,
-    mut options: ReadOptions,
-    direction: Direction,
-    skipped_max: u64,
-    visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
-) -> Result<bool, rocksdb::Error> {
-    options.set_max_skippable_internal_keys(skipped_max);
-    match walk(rocks.raw_iterator_opt(options), direction, visit) {
-        Ok(()) => Ok(true),
-        Err(error) if error.kind() == ErrorKind::Incomplete => Ok(false),
-        Err(error) => Err(error),
-    }
 }
 
 #[cfg(test)]

@@ -61,22 +61,6 @@ async fn a_view_has_all_entries_that_were_applied_without_readers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_viewed_index_rises_with_views_and_not_with_entries() {
-    let cluster = Cluster::of(1, fast()).await;
-    let consensus = &cluster.node(0).consensus;
-    let viewed = consensus.viewed();
-    for number in 0..3 {
-        let before = *viewed.borrow();
-        cluster.do_at(0, commands::register(number)).await;
-        assert_eq!(*viewed.borrow(), before);
-        let view = consensus.read(ReadLevel::Linearizable).await.unwrap();
-        assert!(view.applied_index() > before);
-        assert_eq!(*viewed.borrow(), view.applied_index());
-    }
-    cluster.stop_all().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_of_one_call_get_their_replies_in_order() {
     let cluster = Cluster::of(3, fast()).await;
     let commands = vec![commands::register(1), commands::noise(40), commands::register(2)];

@@ -257,16 +257,6 @@ async fn an_install_that_fails_after_the_switch_leaves_the_new_state() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_has_all_entries_that_were_applied_without_readers() {
-    let cluster = Cluster::of(1, small_logs()).await;
-    fill(&cluster, 0, 0..40).await;
-    snapshot_and_purge(&cluster, 0).await;
-    wait_for_snapshot(&cluster, 0).await;
-    assert!(cluster.node(0).status().snapshot_index > Some(40), "{:?}", cluster.node(0).status());
-    cluster.stop_all().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replicas_hash_their_content_at_one_index() {
     let cluster = Cluster::of(3, fast()).await;
     fill(&cluster, 0, 0..25).await;

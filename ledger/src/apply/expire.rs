@@ -19,9 +19,8 @@ impl<R: Records> Transaction<'_, R> {
         if jobs.len() > EXPIRED_JOBS_MAX {
             return Err(Refusal::CommandIsTooLarge);
         }
-        let keys: Option<Vec<_>> = jobs.iter().map(|job| job.is_plain().then(|| tables::ended(*job))).collect();
-        let ended = keys.and_then(|keys| self.read_all::<JobRecord>(&keys));
-        let ended = ended.ok_or(Refusal::ExpiryIsStale)?;
+        let read = |job: &JobId| if job.is_plain() { self.read(&tables::ended(*job)) } else { None };
+        let ended = jobs.iter().map(read).collect::<Option<Vec<JobRecord>>>().ok_or(Refusal::ExpiryIsStale)?;
         let are_steps = ended.iter().any(|record| record.step_of().is_some());
         // A job that other jobs wait for is kept until they have been told how it ended.
         if jobs.iter().any(|job| self.hot().dependents.has_any(*job))
@@ -50,8 +49,7 @@ impl<R: Records> Transaction<'_, R> {
         if !requests.is_sorted_by(|one, next| one < next) || !(too_old || too_many) {
             return Err(Refusal::ExpiryIsStale);
         }
-        let keys: Vec<_> = requests.iter().copied().map(tables::request).collect();
-        let records = self.read_all::<RequestRecord>(&keys);
+        let records: Option<Vec<RequestRecord>> = requests.iter().map(|id| self.read(&tables::request(*id))).collect();
         for (request, record) in requests.iter().zip(records.ok_or(Refusal::ExpiryIsStale)?) {
             self.forget_request(*request, &record);
         }

@@ -20,14 +20,8 @@ use crate::{
     units::{Bytes, Millis, to_u64},
 };
 
-/// Room for an entry's changes, as a multiple of its own size. Most commands write several records.
-const CHANGED_BYTES_PER_ENTRY_BYTE: usize = 5;
-/// The most room that is set aside before any record is written. A large entry mostly holds inputs, which are stored once.
-const CHANGED_BYTES_RESERVED_MAX: usize = 64 << 10;
 /// Domain of the chain's digests.
 const CHAIN_CONTEXT: &str = "quorla ledger chain v1";
-/// What the chain covers of a change besides its key and value: both lengths, and whether there is a value.
-const COVER_BYTES: usize = 17;
 
 pub(crate) struct Transaction<'l, R> {
     ledger: &'l mut Ledger,
@@ -47,14 +41,11 @@ pub(crate) struct Transaction<'l, R> {
 }
 
 impl<'l, R: Records> Transaction<'l, R> {
-    pub(crate) fn new(ledger: &'l mut Ledger, records: &'l R, entry_bytes: usize) -> Self {
-        let changed_bytes = (entry_bytes * CHANGED_BYTES_PER_ENTRY_BYTE).min(CHANGED_BYTES_RESERVED_MAX);
-        // The ledger has no random numbers, but the chain changes with every entry, and is hard to guess.
-        let seed = u64::from_le_bytes(*ledger.meta.chain.0.first_chunk().expect("a link has 32 bytes"));
+    pub(crate) fn new(ledger: &'l mut Ledger, records: &'l R) -> Self {
         Self {
             ledger,
             records,
-            changes: Changes::new(seed, changed_bytes),
+            changes: Changes::default(),
             touched: 0,
             events: Vec::new(),
             signals: Signals { content_hash_wanted: false, divergence: None, unknown_version: None },
@@ -123,13 +114,6 @@ impl<'l, R: Records> Transaction<'l, R> {
         Some(decode(key, &self.read_bytes(key)?))
     }
 
-    /// The records under all these keys, or `None` if one is missing.
-    pub(crate) fn read_all<T: DeserializeOwned>(&self, keys: &[Key]) -> Option<Vec<T>> {
-        let stored = self.records.read_many(keys);
-        let values = keys.iter().zip(&stored).map(|(key, stored)| self.changes.find(key).unwrap_or(stored.as_deref()));
-        keys.iter().zip(values).map(|(key, value)| Some(decode(key, value?))).collect()
-    }
-
     pub(crate) fn read_bytes(&self, key: &[u8]) -> Option<Vec<u8>> {
         self.changes.find(key).map_or_else(|| self.records.read(key), |value| value.map(<[u8]>::to_vec))
     }
@@ -137,14 +121,17 @@ impl<'l, R: Records> Transaction<'l, R> {
     /// Stores a record, and returns its size.
     pub(crate) fn put<T: Serialize>(&mut self, key: Key, record: T) -> Bytes {
         self.touched += 1;
-        self.changes.put_encoded(&key, &Stored::V1(record))
+        let value = codec::encode(&Stored::V1(record));
+        let bytes = Bytes::of(&value);
+        self.changes.put(key, value);
+        bytes
     }
 
-    /// Stores how far a live array is.
+    /// Stores the progress of a live array.
     pub(crate) fn put_progress(&mut self, array: JobId) {
         let progress = &self.ledger.hot.arrays.find(array).expect("the array is live").progress;
         self.touched += 1;
-        self.changes.put_encoded(&tables::live_array(array), &Stored::V1(progress));
+        self.changes.put(tables::live_array(array), codec::encode(&Stored::V1(progress)));
     }
 
     /// Stores a key with an empty value.
@@ -154,12 +141,12 @@ impl<'l, R: Records> Transaction<'l, R> {
 
     pub(crate) fn put_bytes(&mut self, key: Key, bytes: &[u8]) {
         self.touched += 1;
-        self.changes.add((&key, Some(bytes)));
+        self.changes.put(key, bytes.to_vec());
     }
 
     pub(crate) fn delete(&mut self, key: Key) {
         self.touched += 1;
-        self.changes.add((&key, None));
+        self.changes.delete(key);
     }
 
     /// A job or task that has not ended; of tasks, one that started.
@@ -227,7 +214,7 @@ impl<'l, R: Records> Transaction<'l, R> {
         self.write_events();
         let hash = self.link_chain();
         let Self { ledger, mut changes, signals, .. } = self;
-        changes.put_encoded(&META, &Stored::V1(&ledger.meta));
+        changes.put(Key::from_slice(&META), codec::encode(&Stored::V1(&ledger.meta)));
         Applied { replies, changes, hash, event_next: ledger.meta.event_next, signals }
     }
 
@@ -246,11 +233,10 @@ impl<'l, R: Records> Transaction<'l, R> {
 
     fn link_chain(&mut self) -> ChainHash {
         let meta = &mut self.ledger.meta;
-        // In one piece, for blake3 hashes many of its chunks at once.
+        // One buffer, because BLAKE3 is faster with a long input than with many short ones.
         let mut covered = codec::encode(meta);
-        covered.reserve(self.changes.bytes() + self.changes.record_count() * COVER_BYTES);
         // R14: key order is part of the chain's format, which replicas of all versions must share.
-        for (key, value) in self.changes.sorted() {
+        for (key, value) in self.changes.iter() {
             cover(&mut covered, key);
             cover(&mut covered, value.unwrap_or_default());
             covered.push(u8::from(value.is_some()));

@@ -1,14 +1,13 @@
-//! What becomes of jobs, measured on the leader: one reader of the event table.
+//! Counts submitted, started and ended jobs on the leader, by reading the event table.
 //!
-//! A node that begins to lead begins with the next event; what happened while nobody led is not counted, and neither is what
-//! the former leader had not read yet. Owns nothing but its place in the table.
+//! A new leader starts with the next event, so events that the previous leader had not read yet are not counted.
 
-use std::{collections::BTreeMap, ops::Range, time::Duration};
+use std::{collections::BTreeMap, ops::Range};
 
 use quorla_client::JobId;
 use quorla_consensus::{Consensus, ReadLevel};
 use quorla_ledger::Event;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use crate::{
     answer::{
@@ -18,22 +17,16 @@ use crate::{
     metrics,
 };
 
-/// Events that are read without making room for other work.
+/// Up to this many events are read directly; more are read in `block_in_place`, so that other tasks keep running.
 const EVENTS_INLINE_MAX: u64 = 256;
 /// Jobs whose queues are looked up while the ledger is held.
 const QUEUES_LOOKED_UP_MAX: usize = 1_024;
-/// How long to wait for another reader's view before taking one. Meanwhile, a busy leader collects changes instead of writing
-/// each entry. Retention takes a view before it proposes to remove anything, and that ends this wait.
-const SHARED_VIEW_WAIT: Duration = Duration::from_millis(100);
 
 /// Records submits, starts and ends of jobs as they are applied; returns when the consensus stops.
 pub(crate) async fn follow(consensus: &Consensus, flows: &Flows) {
-    let (mut applied, mut viewed) = (consensus.applied(), consensus.viewed());
-    let (mut next, mut measured_index) = (None, 0);
+    let mut applied = consensus.applied();
+    let mut next = None;
     while applied.changed().await.is_ok() {
-        if next.is_some() {
-            timeout(SHARED_VIEW_WAIT, viewed.wait_for(|index| *index > measured_index)).await.ok();
-        }
         if !consensus.status().borrow().is_leader() {
             if next.take().is_some() {
                 flows.lead(None);
@@ -50,18 +43,18 @@ pub(crate) async fn follow(consensus: &Consensus, flows: &Flows) {
             Some(_) => {}
             None => flows.lead(Some(Instant::now())),
         }
-        (next, measured_index) = (Some(end), reading.applied_index());
+        next = Some(end);
     }
 }
 
-/// One look at the events since the last one.
+/// Counts the events of one view.
 struct Measuring<'m> {
     consensus: &'m Consensus,
     reading: &'m Reading,
     flows: &'m Flows,
 }
 
-/// What happened to which jobs, each task one of them.
+/// The jobs that the events name. A task of an array counts as a job.
 #[derive(Default)]
 struct Happened {
     submitted: Vec<(JobId, u64)>,
@@ -72,13 +65,13 @@ struct Happened {
 }
 
 impl Measuring<'_> {
-    /// What can't be read is not measured: whoever needs it will say so.
+    /// Skips records that can't be read. The failed read itself is reported by the state.
     fn measure(&self, events: Range<u64>) {
         let mut happened = Happened::default();
         let read = self.reading.events_of(events, |page| {
             for event in &page.events {
                 match event {
-                    // Each task is a job to whoever watches what the cluster does.
+                    // The metrics count each task of an array as a job.
                     Event::JobSubmitted(job) => {
                         happened.submitted.push((*job, self.reading.tasks_of(*job).unwrap_or(1)));
                     }
@@ -107,8 +100,8 @@ impl Measuring<'_> {
         tallies.iter().for_each(|(queue, tally)| self.flows.add(queue, *tally, now));
     }
 
-    /// Submits, starts and tasks that ended with their array by queue: of live jobs as the hot state knows it, of those that
-    /// ended already from their records.
+    /// Sums up submits, starts and closed tasks for each queue. The queue of a live job comes from the hot state, and that of
+    /// an ended job from its record.
     fn tallies(&self, happened: &Happened) -> BTreeMap<String, Tally> {
         let submitted =
             happened.submitted.iter().map(|(job, jobs)| (*job, Tally { submitted: *jobs, ..Tally::default() }));

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests the Python client (`test`), or the HTTP API by its own document (`api`), with QUORLA_TESTS_PROGRAM, in a venv in
 # .tools/ that gets the package and what its tests need from PyPI. `surface VERSION` records the public interface of a
-# release. `types` generates the JSON types of the package from the OpenAPI document.
+# release. `types` generates the JSON types of the package from the OpenAPI document. `picture` renews the README's
+# picture of the console.
 #
 # A machine that can't have that leaves these tests out, and says what it lacks. Where QUORLA_TESTS_EXPECT names python,
 # that is red.
@@ -12,6 +13,7 @@ case "$what" in api) needs=api ;; *) needs=test ;; esac
 package="$PWD/client/python"
 venv="$PWD/.tools/python-$needs"
 python="$venv/bin/python"
+picture="$PWD/scripts/picture.py"
 
 leave_out() {
     echo "left out: the tests of client/python ($what) need python: $*"
@@ -37,12 +39,13 @@ export PYTHONDONTWRITEBYTECODE=1 RUFF_NO_CACHE=true
 cd "$package"
 case "$what" in
     test)
-        "$python" -m ruff format --check --quiet .
-        "$python" -m ruff check --quiet .
-        "$python" -m mypy --cache-dir "$venv/mypy" --no-error-summary
+        "$python" -m ruff format --check --quiet --config pyproject.toml . "$picture"
+        "$python" -m ruff check --quiet --config pyproject.toml . "$picture"
+        "$python" -m mypy --cache-dir "$venv/mypy" --no-error-summary src tests "$picture"
         "$python" -m pytest
         ;;
     api) "$python" tests/api.py ;;
     surface) "$python" tests/surface.py "$2" ;;
     types) "$python" tests/python_types.py ;;
+    picture) "$python" "$picture" "$QUORLA_TESTS_PROGRAM" ../../docs/console.png ;;
 esac

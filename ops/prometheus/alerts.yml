@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. Load this file with `rule_files`, and scrape /metrics of every node, as described under
-# "Monitoring" in README.md. Use one scrape job per cluster, because most rules group by `job`.
+# "Monitor the cluster" in docs/OPERATIONS.md. Use one scrape job per cluster, because most rules group by `job`.
 #
 # `summary` says what is wrong and what that means for jobs; `do` says what to do. Run commands as root if a text says
 # to run them on the machine of a node. Paths are those of the unit in ops/systemd; times are those of the default

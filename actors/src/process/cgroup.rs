@@ -6,7 +6,7 @@
 //! - a demanded limit is in force before the attempt's program runs, or the attempt is refused;
 //! - groups lie below `quorla/<node>`, one directory per fence, so that a start in any place finds what a crash left.
 //!
-//! Why not a crate: ARCHITECTURE.md has the comparison.
+//! Why not a crate: docs/internals/EXECUTION.md has the comparison.
 
 mod files;
 mod group;

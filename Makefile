@@ -1,7 +1,6 @@
 # Everything this tree can do for a developer. `make` alone lists it.
 #
-# Every cargo call names the whole workspace: another set of packages means another set of features, and with it ten
-# minutes of compiling RocksDB anew. Two profiles only, dev for tests and release for demo and bench, for the same reason.
+# The targets call cargo without settings of their own, so make and plain cargo share what they have compiled.
 
 SHELL := /bin/bash -euo pipefail
 MAKEFLAGS += --no-print-directory
@@ -22,21 +21,19 @@ LIFE ?= 2m
 RATE ?= 200
 JOBS ?= 100000
 
-comma := ,
 target := $(or $(CARGO_TARGET_DIR),target)
-# What the compiler is told of how the program runs under load. Its name follows its content, so that cargo sees a new one.
-profile := $(target)/$(shell cksum < benches/release.profdata.gz | cut -d' ' -f1).profdata
-# Only code that the profile shows as hot is inlined freely; all other code is kept small, and functions are aligned to only 4
-# bytes. On x86-64, Rust's own linker also merges identical functions.
-release_flags := $(addprefix -Cllvm-args=,-no-pgo-warn-mismatch -inline-threshold=5 -inlinehint-threshold=20 -hot-callsite-threshold=1000 -pgso-lwss-only=false -align-all-functions=2) \
-  $(if $(filter x86_64,$(shell uname -m)),-Clink-arg=-Wl$(comma)--icf=all)
 quorla := $(target)/release/quorla
 python := client/python/src
 in_env := source .tools/env.sh;
+with_dev_program = QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla"
+with_release_program = QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))"
+# The packages that need no RocksDB, not even for their tests.
+packages_of = cargo tree --quiet --workspace --prefix none $(1) | grep -o '^quorla-[a-z-]*' | sort -u
+light_packages = $(shell comm -23 <($(call packages_of,--depth 0)) <($(call packages_of,--invert librocksdb-sys)))
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help setup build release package try-packages release-check profile test fmt fmt-check clippy docs deny doctest tests test-python python-types test-api surface stored released sim demo bench tidy soak prove-array prove-worker prove-overload prove-renewal prove-life prove-restore prove-graph prove-failover prove-growth beside-nats compare
+.PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' $(MAKEFILE_LIST))
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  \1\t\2/p' $(MAKEFILE_LIST) | expand -t 18
@@ -47,16 +44,11 @@ setup: ## install what the build lacks, saying what and why (the others call it)
 build: setup ## the whole workspace, tests and benches included, dev profile
 	@$(in_env) cargo build --workspace --all-targets
 
-release: $(profile) ## the binary at target/release/quorla
+release: ## the program, at target/release/quorla
 	@scripts/setup.sh program
-	@$(in_env) next=$$'\x1f'; flags="$${RUSTFLAGS:+$$(printf "%s$$next" $$RUSTFLAGS)}"; \
-	  export CARGO_ENCODED_RUSTFLAGS="$$flags-Cprofile-use=$$(realpath $(profile))$$(printf "$$next%s" $(release_flags))"; \
-	  RUSTC_WRAPPER=$$PWD/scripts/stable-symbols.sh cargo build --workspace --release --bins
+	@$(in_env) cargo build --release --bins
 
-$(profile):
-	@mkdir -p $(target) && gunzip -c benches/release.profdata.gz > $@.part && mv $@.part $@
-
-package: ## packages for users in target/package/: a Python wheel, a .deb and a tarball
+package: ## a Python wheel, a .deb and a tarball in target/package/; PGO=1 optimises them with a profile
 	@scripts/package.sh
 
 try-packages: ## installs each package in an empty directory, and runs a cluster, a job and a Python worker
@@ -65,8 +57,11 @@ try-packages: ## installs each package in an empty directory, and runs a cluster
 release-check: ## before a release: version, changelog, packages, and both promises
 	@scripts/release-check.sh
 
-profile: ## how the program runs under load, counted anew for `make release` (half an hour)
-	@scripts/profile.sh
+check: fmt-check ## the quick checks: formatting, and lints and tests of the packages that need no RocksDB
+	@echo '--- lints'
+	@$(in_env) cargo clippy $(addprefix --package ,quorla-features $(light_packages)) --tests -- -D warnings
+	@echo '--- tests'
+	@$(in_env) QUORLA_TESTS_PACKAGES='$(light_packages)' scripts/tests.sh
 
 test: fmt-check clippy docs deny doctest tests test-python test-api ## everything that must be green (what .ci/run runs)
 
@@ -95,26 +90,22 @@ doctest: setup
 	@echo '--- examples in the documentation'
 	@$(in_env) cargo test --workspace --doc
 
-# The real-process tests run the dev binary `quorla`, so all targets are built first, with the very same flags.
-tests: build ## unit, property, simulation and real-process tests; TEST=name for some of them
+tests: setup ## the Rust tests; TEST=name builds and runs only those with this in their name
 	@echo '--- tests'
-	@$(in_env) export QUORLA_TESTS_LEFT_OUT="$$(realpath $(target))/tests-left-out"; : > "$$QUORLA_TESTS_LEFT_OUT"; \
-	  trap 'sort -u "$$QUORLA_TESTS_LEFT_OUT"' EXIT; \
-	  if command -v cargo-nextest >/dev/null; then cargo nextest run --workspace $(TEST); \
-	  else cargo test --workspace --lib --bins --tests $(TEST) -- --test-threads=2; fi
+	@$(in_env) scripts/tests.sh $(TEST)
 
 test-python: build ## the Python client and the console, against clusters of their own
 	@echo '--- the Python client and the console'
-	@QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla" scripts/python.sh test
+	@$(with_dev_program) scripts/python.sh test
 
 python-types: build ## generates the JSON types of the Python client from the OpenAPI document
-	@QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla" scripts/python.sh types
+	@$(with_dev_program) scripts/python.sh types
 
 test-api: build ## the HTTP API of a cluster that is thrown away, held to its own document for API_SECONDS
-	@QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla" QUORLA_API_SECONDS=$(API_SECONDS) scripts/python.sh api
+	@$(with_dev_program) QUORLA_API_SECONDS=$(API_SECONDS) scripts/python.sh api
 
 surface: build ## at a release: records its public interface in tests/released/VERSION
-	@QUORLA_TESTS_PROGRAM="$$(realpath $(target))/debug/quorla" scripts/python.sh surface \
+	@$(with_dev_program) scripts/python.sh surface \
 	  '$(or $(VERSION),$(error name the release: make surface VERSION=0.3.0))'
 	@$(in_env) QUORLA_SURFACE="$$PWD/tests/released/$(VERSION)" cargo test --workspace --lib released_command_lines
 
@@ -161,7 +152,7 @@ prove-renewal: release ## certificates that live LIFE, for ten minutes under loa
 
 prove-failover: build release ## for how long no submit is accepted when leaders die or are cut off (root: it makes namespaces)
 	@$(quorla) bench failover --kills 10
-	@$(in_env) QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))" cargo nextest run --workspace --no-capture -E 'test(/^cluster::failover/)'
+	@$(in_env) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::failover/)'
 
 prove-growth: JOBS = 1000000
 prove-growth: release ## submits, lists, memory and a restart with JOBS (1000000) waiting jobs and as many ended ones
@@ -175,11 +166,11 @@ compare: release ## the speed of submits and calls, relative to BEFORE, another 
 	@$(target)/release/compare '$(or $(BEFORE),$(error name a copy of the earlier program: make compare BEFORE=PATH))' $(quorla)
 
 prove-life: build release ## a cluster grows, loses voters, moves and shrinks under RATE submits a second (root: it makes namespaces)
-	@$(in_env) QUORLA_LIFE_RATE=$(RATE) QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))" cargo nextest run --workspace --no-capture -E 'test(/^cluster::life/)'
+	@$(in_env) QUORLA_LIFE_RATE=$(RATE) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::life/)'
 
 prove-restore: build release ## JOBS jobs, all disks wiped, and the cluster begun anew from its backup
-	@$(in_env) QUORLA_RESTORE_JOBS=$(JOBS) QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))" cargo nextest run --workspace --no-capture -E 'test(/^cluster::backup::all_disks/)'
+	@$(in_env) QUORLA_RESTORE_JOBS=$(JOBS) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::backup::all_disks/)'
 
 prove-graph: JOBS = 1000
 prove-graph: build release ## a random graph of JOBS jobs (1000), and the leader killed every 5 seconds
-	@$(in_env) QUORLA_GRAPH_JOBS=$(JOBS) QUORLA_TESTS_PROGRAM="$$(realpath $(quorla))" cargo nextest run --workspace --no-capture -E 'test(/^cluster::graphs::no_job/)'
+	@$(in_env) QUORLA_GRAPH_JOBS=$(JOBS) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::graphs::no_job/)'

@@ -4,14 +4,21 @@
 #
 # With micromamba, the program is compiled by conda-forge's gcc against glibc 2.28 and runs on every Linux distribution
 # since 2018. Without micromamba it is compiled by this machine's gcc and needs this machine's glibc or a newer one.
+#
+# With PGO=1, the program is built twice: the first one records a profile under load, which guides the compiler for the second.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 oldest_glibc=2.28
 machine=$(uname -m)
+triple=$machine-unknown-linux-gnu
 out=$(realpath -m "${CARGO_TARGET_DIR:-target}")/package
 licences=$out/THIRD-PARTY-LICENSES
 toolchain=$PWD/.tools/portable
 version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)
+
+# Panic messages and logs name source files. In packages, they get the neutral paths.
+own_paths=("$PWD" "${CARGO_HOME:-$HOME/.cargo}" "$(rustc --print sysroot)" "$out")
+neutral_paths=(quorla cargo rust build)
 
 say() { printf 'package: %s\n' "$*"; }
 die() { printf 'package: %s\n' "$*" >&2; exit 1; }
@@ -40,18 +47,42 @@ find_compiler() {
         "gxx_linux-$conda=13" "sysroot_linux-$conda=$oldest_glibc"
 }
 
-build() {
-    local target=${machine}_unknown_linux_gnu cache=
+# Compiles the program as `cargo build --release` does, but with the C++ library linked in and without this machine's paths.
+compile() { # further flags for rustc
+    local target=${triple//-/_} cache= flags=("$@") c_flags=()
     local cc=${tools:+${tools}cc} cxx=${tools:+${tools}c++}
     cc=${cc:-gcc} cxx=${cxx:-g++}
     command -v ccache >/dev/null && cache="ccache "
     # The linker takes the first C++ library that it finds: in this folder there is only the static one.
     mkdir -p "$out/static"
     ln -sf "$(realpath "$("$cxx" -print-file-name=libstdc++.a)")" "$out/static/libstdc++.a"
-    env "CC_$target=$cache$cc" "CXX_$target=$PWD/scripts/cxx.sh $cache$cxx" "AR_$target=${tools}ar" \
-        "CARGO_TARGET_${target^^}_LINKER=$cc" CARGO_TARGET_DIR="$out/build" \
-        RUSTFLAGS="-Lnative=$out/static -Clink-arg=-static-libgcc" make --no-print-directory release
-    "${tools}strip" -o "$out/quorla" "$out/build/release/quorla"
+    flags+=("-Lnative=$out/static" -Clink-arg=-static-libgcc)
+    for at in "${!own_paths[@]}"; do
+        flags+=("--remap-path-prefix=${own_paths[at]}=${neutral_paths[at]}")
+        c_flags+=("-ffile-prefix-map=${own_paths[at]}=${neutral_paths[at]}")
+    done
+    # With --target, build scripts and macros are compiled without these flags.
+    env "CC_$target=$cache$cc" QUORLA_CXX="$cxx" "AR_$target=${tools}ar" "CARGO_TARGET_${target^^}_LINKER=$cc" \
+        "CFLAGS_$target=${c_flags[*]}" CARGO_ENCODED_RUSTFLAGS="$(IFS=$'\x1f'; echo "${flags[*]}")" \
+        cargo build --locked --release --package quorla-cli --target "$triple" --target-dir "$out/build"
+}
+
+build() {
+    local program=$out/build/$triple/release/quorla
+    if [ "${PGO:-0}" = 0 ]; then
+        compile
+    else
+        scripts/profile.sh >/dev/null
+        compile "-Cprofile-generate=$out/counts"
+        # Cargo notices a new profile only by its name.
+        local profile=$out/build/$(date +%s).profdata
+        scripts/profile.sh "$program" "$out/counts" "$profile"
+        compile "-Cprofile-use=$profile"
+    fi
+    "${tools}strip" -o "$out/quorla" "$program"
+    for path in "${own_paths[@]}"; do
+        ! grep -qF "$path/" "$out/quorla" || die "the program contains $path, a path of this machine"
+    done
     glibc=$("${tools}objdump" -T "$out/quorla" | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
     glibc=${glibc#GLIBC_}
     say "the program needs glibc $glibc, and these libraries: $("${tools}objdump" -p "$out/quorla" | awk '/NEEDED/ {printf "%s ", $2}')"
@@ -82,7 +113,9 @@ debian_package() {
     install -D -m 644 ops/debian/cluster.toml "$root/etc/quorla/cluster.toml"
     install -D -m 644 cluster.toml "$root/usr/share/doc/quorla/cluster.toml"
     install -D -m 644 LICENSE "$root/usr/share/doc/quorla/copyright"
-    install -D -m 644 "$licences" docs/*.md -t "$root/usr/share/doc/quorla/"
+    install -D -m 644 "$licences" -t "$root/usr/share/doc/quorla/"
+    cp -r docs/. "$root/usr/share/doc/quorla/"
+    chmod -R u=rwX,go=rX "$root/usr/share/doc/quorla"
     install -D -m 644 ops/logrotate/quorla "$root/etc/logrotate.d/quorla"
     mkdir -p "$root/lib/systemd/system" "$root/usr/share/bash-completion/completions" "$root/DEBIAN"
     sed 's|/usr/local/bin/|/usr/bin/|; /^# A Quorla node/,/^$/d' ops/systemd/quorla.service > "$root/lib/systemd/system/quorla.service"
@@ -107,6 +140,8 @@ CONTROL
     rm -rf "$root"
 }
 
+scripts/setup.sh program
+source .tools/env.sh
 find_compiler
 build
 scripts/licences.sh > "$licences"

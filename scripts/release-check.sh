@@ -14,13 +14,11 @@ grep -q "^## \[$version\] - 20[0-9-]*$" CHANGELOG.md || object "CHANGELOG.md has
 ! sed -n '/^## \[Unreleased\]/,/^## \[[0-9]/p' CHANGELOG.md | grep -q '^- ' \
     || object "CHANGELOG.md has changes under Unreleased: move them below [$version]"
 ! git tag --list "v$version" | grep -q . || object "the tag v$version exists: raise the version"
-# The compiler's names of functions depend on the version, and the profile finds them by name.
-[ "$(git log -1 --format=%ct -- benches/release.profdata.gz)" -ge "$(git log -1 --format=%ct -G'^version = ' -- Cargo.toml)" ] \
-    || object "benches/release.profdata.gz is older than the version, and has no effect: run make profile"
 
 make --no-print-directory package
 scripts/try-packages.sh || object "a package does not work"
 make --no-print-directory test || object "make test is red; it holds both promises"
+make --no-print-directory test-long || object "make test-long is red"
 
 [ "$wrong" = 0 ] || exit 1
 say "$version is ready. Publish target/package/, tag v$version, and add this release to tests/released/ (CONTRIBUTING.md)"

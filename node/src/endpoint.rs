@@ -32,10 +32,10 @@ use std::time::Duration;
 
 use quinn::VarInt;
 use tokio::sync::Semaphore;
-use tokio_util::task::TaskTracker;
 
 use crate::identity::{Credentials, KeyId, PeerCertificate};
 use crate::metrics::Carried;
+use crate::tasks::Tasks;
 
 use control::ControlRuntime;
 use datagrams::Datagrams;
@@ -145,7 +145,7 @@ struct Shared {
     limits: Limits,
     refusals: RefusalLog,
     observed: Observed,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 struct Limits {
@@ -185,7 +185,7 @@ impl Endpoint {
             limits: Limits::new(&settings),
             refusals: RefusalLog::default(),
             observed: Observed::default(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::default(),
         });
         accept::start(&shared);
         Ok(Self { shared })
@@ -269,8 +269,9 @@ impl Endpoint {
     /// Closes every connection, tells the peers, and waits a moment for that to leave.
     pub async fn close(&self) {
         let shared = &self.shared;
+        // First, so that the end of the accept loop is no failure.
+        shared.tasks.stop();
         shared.quic.close(VarInt::from_u32(code::SHUTDOWN), b"the node is shutting down");
-        shared.tasks.close();
         let idle = async {
             shared.quic.wait_idle().await;
             shared.tasks.wait().await;

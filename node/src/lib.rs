@@ -22,6 +22,7 @@
 //! http     /healthz /readyz /metrics, and what all routes of the HTTP API share
 //! answer   the answers to all requests of clients, and the HTTP routes: one folder for each concept
 //! session  the streams of clients: requests in, answers out
+//! tasks    starts background tasks, and ends the node if one of them fails
 //! metrics  every metric's name
 //! log      how lines look
 //! version  what this program is, speaks and reads
@@ -55,6 +56,7 @@ pub mod replica;
 pub mod run;
 pub mod session;
 pub mod source;
+pub mod tasks;
 pub mod terminal;
 pub mod transport;
 pub mod trust;

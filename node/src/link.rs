@@ -14,15 +14,16 @@ mod stream;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use quinn::{RecvStream, SendStream};
 use thiserror::Error;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use crate::endpoint::{DialError, Endpoint, LINK_CHANNEL, PeerAddress, RawStream, Traffic};
 use crate::frames::StreamHeader;
 use crate::identity::KeyId;
+use crate::tasks::Tasks;
 
 use server::{COOKIE_BYTES, Cookie, Server};
 use stream::LinkStream;
@@ -67,29 +68,27 @@ struct Shared {
     asked: Notify,
     /// Ends the links that this node dialled; those after them have another one.
     dialled: Mutex<CancellationToken>,
-    stopping: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl ClusterLink {
     /// Starts the inspector, and takes links that peers dial. Once in a process.
     pub async fn start(endpoint: Endpoint, about: Inspection) -> Result<Self, LinkError> {
         let own = endpoint.own().key;
-        let inspector = inspector::start(own, about).await?;
+        let (inspector, inspecting) = inspector::start(own, about).await?;
         let shared = Arc::new(Shared {
             endpoint: endpoint.clone(),
             server: tokio::sync::Mutex::new(Server::new(own)),
             inspector,
             asked: Notify::new(),
             dialled: Mutex::default(),
-            stopping: CancellationToken::new(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::default(),
         });
         let link = Self { shared };
         let taker = link.clone();
         endpoint.routes().to_links(move |stream| taker.take(stream));
-        let (resting, stopping) = (link.clone().rest(), link.shared.stopping.clone());
-        link.shared.tasks.spawn(stopping.run_until_cancelled_owned(resting));
+        link.shared.tasks.supervise("node inspector", inspecting.map(drop));
+        link.shared.tasks.supervise("idle link cleanup", link.clone().rest());
         Ok(link)
     }
 
@@ -114,8 +113,7 @@ impl ClusterLink {
 
     /// Ends all links and stops the actors.
     pub async fn stop(&self) {
-        self.shared.stopping.cancel();
-        self.shared.tasks.close();
+        self.shared.tasks.stop();
         let stopped = async {
             self.shared.server.lock().await.stop().await;
             // An actor that is gone already needs no stop.
@@ -138,9 +136,9 @@ impl ClusterLink {
 
     /// Begins a link with a peer, whatever becomes of the caller. What it gives is cancelled when the link has ended.
     async fn begin(&self, peer: &PeerAddress) -> Result<CancellationToken, LinkError> {
-        let (link, peer, stopping) = (self.clone(), peer.clone(), self.shared.stopping.clone());
+        let (link, peer, tasks) = (self.clone(), peer.clone(), &self.shared.tasks);
         let connecting = async move { link.connect(&peer).await };
-        match self.shared.tasks.spawn(stopping.run_until_cancelled_owned(connecting)).await {
+        match tasks.spawn_for_request(tasks.until_stopped(connecting)).await {
             Ok(Some(begun)) => begun,
             Ok(None) | Err(_) => Err(LinkError::Greeting { reason: "the node stops".to_owned() }),
         }
@@ -161,7 +159,7 @@ impl ClusterLink {
     /// Takes a stream that a peer dialled.
     fn take(&self, stream: RawStream) {
         let link = self.clone();
-        self.shared.tasks.spawn(async move {
+        self.shared.tasks.spawn_for_request(async move {
             let RawStream { from, send, recv } = stream;
             if let Err(error) = link.join(from.key, (send, recv), CancellationToken::new(), true).await {
                 tracing::debug!(peer = %from.name, %error, "link not joined");

@@ -27,7 +27,9 @@ use quorla_ledger::{
 };
 use quorla_platform::Clock;
 use quorla_platform::transport::{Channel, Duplex, Peer, Transport, TransportError};
-use tokio::{sync::watch, task::JoinSet};
+use tokio::sync::watch;
+
+use crate::tasks::Tasks;
 
 /// Pause before a new leader repeats its first read, if that got no answer.
 const LEADS_AGAIN: Duration = Duration::from_millis(250);
@@ -38,16 +40,22 @@ pub struct ConsensusReplica {
     transport: Arc<dyn Transport>,
     clock: Arc<dyn Clock>,
     leadership: watch::Receiver<Leadership>,
-    _watch: JoinSet<()>,
+    tasks: Tasks,
 }
 
 impl ConsensusReplica {
     /// The replica behind this handle.
     pub fn new(consensus: Consensus, transport: Arc<dyn Transport>, clock: Arc<dyn Clock>) -> Self {
         let (sender, leadership) = watch::channel(Leadership::default());
-        let mut watch = JoinSet::new();
-        watch.spawn(follow(consensus.clone(), sender));
-        Self { consensus, transport, clock, leadership, _watch: watch }
+        let tasks = Tasks::default();
+        tasks.supervise("leadership watch", follow(consensus.clone(), sender));
+        Self { consensus, transport, clock, leadership, tasks }
+    }
+}
+
+impl Drop for ConsensusReplica {
+    fn drop(&mut self) {
+        self.tasks.stop();
     }
 }
 

@@ -30,7 +30,6 @@ use quorla_actors::{
 };
 use quorla_consensus::{GroupId, Owner};
 use quorla_ledger::ids;
-use tokio::sync::watch;
 
 use crate::{
     answer::Attempts,
@@ -39,6 +38,7 @@ use crate::{
     http::ConsoleGate,
     identity::{Credentials, Custody},
     output::Output,
+    tasks,
     terminal::AllTerminals,
 };
 
@@ -106,6 +106,7 @@ impl Node {
         let joined = tokio::select! {
             joined = network.join(&config, found, may_found, &gates.0) => joined?,
             address = network.company.twin() => return Err(network.yield_to(address, &config)),
+            failure = tasks::first_failure() => return Err(failure.into()),
         };
         let processes = parts::process_agent(&config, &network.own, options.warden).await?;
         let (source, replica, group) = network.source(&joined);
@@ -124,7 +125,10 @@ impl Node {
         let base = Arc::new(Base::new(config, network, source, attempts, trust, gates));
         match joined {
             Joined::Member(storage, consensus) => drop(base.hold(storage, consensus)),
-            Joined::Worker(directory) => base.spawn(taking::take_up_when_wanted(Arc::clone(&base), directory)),
+            Joined::Worker(directory) => {
+                base.tasks
+                    .supervise_finite("storage admission", taking::take_up_when_wanted(Arc::clone(&base), directory));
+            }
         }
         base.serve(&actors.door());
         base.watch(guard, store, &processes);
@@ -140,10 +144,13 @@ impl Node {
     /// Resolves when the node cannot go on; it must be stopped then.
     pub async fn failed(&mut self) -> NodeError {
         tokio::select! {
+            // Tasks come last, because they also end as a consequence of the other failures.
+            biased;
             fatal = self.base.fatal() => NodeError::Fatal(fatal),
             address = self.base.network.company.twin() => self.base.network.yield_to(address, &self.base.config),
             () = self.processes.gone() => NodeError::WardenIsGone,
             () = self.actors.ended() => NodeError::Actors { reason: "the root actor ended".to_owned() },
+            failure = tasks::first_failure() => failure.into(),
         }
     }
 
@@ -168,14 +175,13 @@ impl Node {
             }
             StopWay::WithCluster => actors.stop(parts::DRAIN_WITH_CLUSTER).await,
         }
-        base.stopping.send_replace(true);
+        base.tasks.stop();
         if let Some(Holding { storage, consensus, .. }) = holding {
             consensus.shutdown().await;
             // A panic in there was reported; the process ends either way.
             let _ = tokio::task::spawn_blocking(move || storage.close()).await;
         }
         base.network.stop().await;
-        base.tasks.close();
         base.tasks.wait().await;
         if let Some(processes) = Arc::into_inner(processes) {
             processes.stop().await;
@@ -209,11 +215,4 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, quorla_consensus::StartError> + Send + 'static,
 ) -> Result<T, quorla_consensus::StartError> {
     tokio::task::spawn_blocking(work).await.expect("opening a directory does not panic")
-}
-
-async fn stoppable(work: impl Future<Output = ()>, mut stopping: watch::Receiver<bool>) {
-    tokio::select! {
-        () = work => {}
-        _ = stopping.wait_for(|stopping| *stopping) => {}
-    }
 }

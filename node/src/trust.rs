@@ -110,9 +110,21 @@ impl Trust {
 
     /// Keeps all of it up to date. Never returns.
     pub async fn keep(self) {
-        let custody = (self.keep_wrapping_keys(), self.forget_former_roots());
-        let changes = (self.follow(), self.renew(), self.rotate());
-        tokio::join!(self.look(), self.refuse(), custody.0, custody.1, changes.0, changes.1, changes.2);
+        let cleanup = async {
+            self.forget_former_roots().await;
+            std::future::pending::<()>().await;
+        };
+        // `select!`, not `join!`: if one loop returns, so does this task, and its supervisor notices.
+        tokio::select! {
+            biased;
+            () = self.look() => {}
+            () = self.refuse() => {}
+            () = self.keep_wrapping_keys() => {}
+            () = cleanup => {}
+            () = self.follow() => {}
+            () = self.renew() => {}
+            () = self.rotate() => {}
+        }
     }
 
     /// How long the certificates are valid that this node issues.

@@ -2,9 +2,9 @@
 //!
 //! They exist only in builds with debug assertions; in a release `check` is an empty function.
 //! A point is armed with `arm`, or for a child process through the environment variable
-//! `QUORLA_FAILPOINTS=name=action@count;...`, where action is `error`, `abort` or `hang` and the count says
-//! at which pass through the point it fires (1 when absent). Anything else in it ends the process at the first
-//! point that is met, so that no test passes by a typing error.
+//! `QUORLA_FAILPOINTS=name=action@count;...`, where action is `error`, `panic`, `abort` or `hang` and the count says
+//! at which pass through the point it fires (1 when absent). `name:scope` arms it for one scope only. Anything else in it
+//! ends the process at the first point that is met, so that no test passes by a typing error.
 
 use std::io;
 
@@ -13,13 +13,15 @@ use std::io;
 pub enum Action {
     /// The step returns an I/O error.
     Error,
+    /// The step panics, as if it had a bug.
+    Panic,
     /// The process ends at once, as if killed.
     Abort,
     /// The step does not return before the point is disarmed: a disk that hangs and reports no error.
     Hang,
 }
 
-/// Every point there is, in the order in which a command meets them; those of the actors come last.
+/// Every point there is, in the order in which a command meets them; those of the actors and the node come last.
 pub const POINTS: &[&str] = &[
     "log.append",
     "log.appended",
@@ -40,6 +42,7 @@ pub const POINTS: &[&str] = &[
     "install.done",
     "dispatch.start",
     "output.write",
+    "task.start",
 ];
 
 /// Fails when the point is armed and its turn has come. `scope` tells several stores of one process apart.
@@ -83,17 +86,19 @@ mod armed {
         let mut armed = HashMap::new();
         for item in text.split(';').filter(|item| !item.is_empty()) {
             let (name, rest) = item.split_once('=').unwrap_or((item, "abort"));
+            let (name, scope) = name.split_once(':').map_or((name, None), |(name, scope)| (name, Some(scope.into())));
             let (action, count) = rest.split_once('@').unwrap_or((rest, "1"));
             let action = match action {
                 "error" => Action::Error,
+                "panic" => Action::Panic,
                 "abort" => Action::Abort,
                 "hang" => Action::Hang,
-                _ => end_over(item, "its action is none of error, abort and hang"),
+                _ => end_over(item, "its action is none of error, panic, abort and hang"),
             };
             let known = super::POINTS.iter().find(|point| **point == name);
             let known = known.unwrap_or_else(|| end_over(item, "there is no such point"));
             let passes_left = count.parse().unwrap_or_else(|_| end_over(item, "its count is no number"));
-            armed.insert((*known, None), Point { action, passes_left, fired: false });
+            armed.insert((*known, scope), Point { action, passes_left, fired: false });
         }
         armed
     }
@@ -145,6 +150,7 @@ mod armed {
         found.fired = true;
         match found.action {
             Action::Error => Err(io::Error::other(format!("failpoint {point}"))),
+            Action::Panic => panic!("failpoint {point}"),
             Action::Abort => {
                 tracing::error!("failpoint {point} ends this process");
                 std::process::abort()

@@ -196,6 +196,7 @@ fn every_failpoint_stands_in_the_source() {
     let mut text = String::new();
     sources(&here.join("src"), &mut text);
     sources(&here.join("../actors/src"), &mut text);
+    sources(&here.join("../node/src"), &mut text);
     for point in quorla_platform::failpoints::POINTS {
         assert!(text.contains(&format!("\"{point}\"")), "{point} fails nothing");
     }

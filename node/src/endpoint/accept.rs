@@ -15,17 +15,20 @@ use crate::metrics::Carried;
 const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
 
 /// Starts the loop that accepts until the endpoint is closed. It runs on the control thread.
+///
+/// The loop also ends if quinn's driver of the socket is lost, so supervising the loop covers the driver.
 pub(super) fn start(shared: &Arc<Shared>) {
     let quic = shared.quic.clone();
     let weak = Arc::downgrade(shared);
     let accepting = async move {
         while let Some(incoming) = quic.accept().await {
             // The loop must not keep the endpoint alive: without an owner there is nobody to serve.
-            let Some(shared) = weak.upgrade() else { break };
-            admit(&shared, incoming);
+            if let Some(shared) = weak.upgrade() {
+                admit(&shared, incoming);
+            }
         }
     };
-    shared.control.handle().spawn(shared.tasks.track_future(accepting));
+    shared.control.enter(|| shared.tasks.supervise("QUIC listener", accepting));
 }
 
 fn admit(shared: &Arc<Shared>, incoming: Incoming) {
@@ -44,7 +47,7 @@ fn admit(shared: &Arc<Shared>, incoming: Incoming) {
     let traffic = traffic_of(&incoming.orig_dst_cid());
     let runtime = shared.runtime(traffic);
     let task = handshake(shared.clone(), incoming, traffic, permit);
-    runtime.spawn(shared.tasks.track_future(task));
+    shared.tasks.spawn_for_request_on(task, runtime);
 }
 
 async fn handshake(shared: Arc<Shared>, incoming: Incoming, traffic: Traffic, permit: OwnedSemaphorePermit) {

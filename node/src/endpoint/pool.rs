@@ -135,7 +135,7 @@ async fn run(
     traffic: Traffic,
     attempt: impl Future<Output = Result<Connection, DialError>> + Send + 'static,
 ) -> Result<Connection, DialError> {
-    let attempt = shared.tasks.spawn_on(attempt, shared.runtime(traffic));
+    let attempt = shared.tasks.spawn_for_request_on(attempt, shared.runtime(traffic));
     attempt.await.unwrap_or(Err(DialError::ShuttingDown))
 }
 

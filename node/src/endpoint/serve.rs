@@ -39,14 +39,14 @@ pub(super) async fn node(
             opened = connection.accept_bi() => match opened {
                 Ok((send, recv)) => {
                     let task = bidirectional(shared.clone(), peer.clone(), send, recv);
-                    shared.tasks.spawn(task);
+                    shared.tasks.spawn_for_request(task);
                 }
                 Err(ended) => break ended,
             },
             opened = connection.accept_uni() => match opened {
                 Ok(recv) => {
                     let task = unidirectional(shared.clone(), connection.clone(), recv);
-                    shared.tasks.spawn(task);
+                    shared.tasks.spawn_for_request(task);
                 }
                 Err(ended) => break ended,
             },

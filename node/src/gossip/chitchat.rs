@@ -77,10 +77,16 @@ impl Gossip {
         }
     }
 
-    pub(super) async fn stop(&self) {
-        // What it ended with does not matter any more.
-        let _ = self.0.initiate_shutdown();
+    /// Resolves when chitchat's own task has ended, for any reason.
+    pub(super) async fn ended(&self) {
+        // chitchat logs its errors itself.
         let _ = self.0.termination_watcher().await;
+    }
+
+    pub(super) async fn stop(&self) {
+        // Fails only if it has ended already.
+        let _ = self.0.initiate_shutdown();
+        self.ended().await;
     }
 }
 

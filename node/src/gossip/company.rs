@@ -6,8 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{SetOnce, watch};
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::chitchat::Gossip;
 use super::spoken::Spoken;
@@ -15,6 +13,7 @@ use super::wire::QuicWire;
 use super::{GossipError, GossipSettings, Member, Members};
 use crate::clock::SystemClock;
 use crate::endpoint::{Endpoint, PeerAddress};
+use crate::tasks::Tasks;
 
 /// Members that a node has found and remembers, until one of them tells it who there is.
 const FOUND_MAX: usize = 32;
@@ -37,8 +36,7 @@ pub(super) struct Shared {
     /// The address of another process with this node's key, once one is found.
     pub(super) twin: watch::Sender<Option<String>>,
     pub(super) gossip: SetOnce<Gossip>,
-    stopping: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl Company {
@@ -48,8 +46,8 @@ impl Company {
     /// When others can't dial the address that this node advertises.
     pub async fn start(settings: GossipSettings, endpoint: Endpoint) -> Result<Self, GossipError> {
         let address = resolve(&settings.own.address).await?;
-        let (spoken, members, twin, gossip, stopping, tasks) = Default::default();
-        let shared = Shared { settings, endpoint, address, spoken, members, twin, gossip, stopping, tasks };
+        let (spoken, members, twin, gossip, tasks) = Default::default();
+        let shared = Shared { settings, endpoint, address, spoken, members, twin, gossip, tasks };
         let company = Self { shared: Arc::new(shared) };
         company.serve();
         Ok(company)
@@ -78,24 +76,28 @@ impl Company {
     /// # Panics
     /// The second time.
     pub async fn gossip(&self) -> Result<(), GossipError> {
-        let Shared { settings, endpoint, address, gossip, tasks, stopping, .. } = &*self.shared;
-        let wire = QuicWire::new(endpoint.clone(), tasks.clone(), stopping.clone());
+        let Shared { settings, endpoint, address, gossip, tasks, .. } = &*self.shared;
+        let wire = QuicWire::new(endpoint.clone(), tasks.clone());
         let started = Gossip::start(settings, *address, &wire).await?;
         assert!(gossip.set(started).is_ok(), "a node begins to gossip once");
         self.see(|_| vec![self.own().clone()]);
         let company = self.clone();
-        self.spawn(async move {
+        tasks.supervise("gossip", async move {
             let gossip = company.shared.gossip.wait().await;
-            tokio::join!(gossip.hear(&company), gossip.speak(company.shared.spoken.subscribe()), company.seek());
+            tokio::select! {
+                () = gossip.ended() => {}
+                () = gossip.hear(&company) => {}
+                () = gossip.speak(company.shared.spoken.subscribe()) => {}
+                () = company.seek() => {}
+            }
         });
         Ok(())
     }
 
     /// Stops to gossip; the others will see this node as gone.
     pub async fn stop(&self) {
-        let Shared { gossip, stopping, tasks, .. } = &*self.shared;
-        stopping.cancel();
-        tasks.close();
+        let Shared { gossip, tasks, .. } = &*self.shared;
+        tasks.stop();
         let stopped = async {
             if let Some(gossip) = gossip.get() {
                 gossip.stop().await;
@@ -107,9 +109,9 @@ impl Company {
         }
     }
 
-    /// Runs it until this node stops.
-    pub(super) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
-        self.shared.tasks.spawn(self.shared.stopping.clone().run_until_cancelled_owned(work));
+    /// Runs one exchange with another node, until it is done or this node stops.
+    pub(super) fn spawn_exchange(&self, work: impl Future<Output = ()> + Send + 'static) {
+        self.shared.tasks.spawn_for_request(self.shared.tasks.until_stopped(work));
     }
 
     /// Takes in whom a member tells to be there, in their own words. Who gossips itself knows better.
@@ -163,7 +165,7 @@ impl Company {
             let own = self.members().borrow().iter().find(|member| member.key == self.own().key).cloned();
             if let Some(said) = own.filter(|said| said.said != self.own().said) {
                 let company = self.clone();
-                self.spawn(async move { company.look_into(&said).await });
+                self.spawn_exchange(async move { company.look_into(&said).await });
             }
         }
     }

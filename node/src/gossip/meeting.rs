@@ -55,7 +55,7 @@ impl Company {
         let company = self.clone();
         self.shared.endpoint.routes().to_meetings(move |stream: RawStream| {
             let answering = company.clone().answer(stream);
-            company.spawn(async { drop(timeout(MEETING_MAX, answering).await) });
+            company.spawn_exchange(async { drop(timeout(MEETING_MAX, answering).await) });
         });
     }
 

@@ -10,11 +10,10 @@ use async_trait::async_trait;
 use chitchat::transport::{Socket, Transport};
 use chitchat::{ChitchatMessage, Deserializable, Serializable};
 use tokio::sync::{Semaphore, mpsc};
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use crate::endpoint::{Endpoint, GOSSIP_CHANNEL, GossipMessage};
 use crate::frames::StreamHeader;
+use crate::tasks::Tasks;
 
 /// Messages that wait to be read, and messages that are being sent.
 const QUEUED_MAX: usize = 256;
@@ -24,16 +23,15 @@ const SENDING_MAX: usize = 32;
 pub(super) struct QuicWire {
     endpoint: Endpoint,
     incoming: Mutex<Option<mpsc::Receiver<GossipMessage>>>,
-    tasks: TaskTracker,
-    stopping: CancellationToken,
+    tasks: Tasks,
 }
 
 impl QuicWire {
-    /// Routes the endpoint's gossip messages here. Once for each endpoint. `stopping` cancels all sends.
-    pub(super) fn new(endpoint: Endpoint, tasks: TaskTracker, stopping: CancellationToken) -> Self {
+    /// Routes the endpoint's gossip messages here. Once for each endpoint. Stopping `tasks` cancels all sends.
+    pub(super) fn new(endpoint: Endpoint, tasks: Tasks) -> Self {
         let (queue, incoming) = mpsc::channel(QUEUED_MAX);
         endpoint.routes().to_gossip(queue);
-        Self { endpoint, incoming: Mutex::new(Some(incoming)), tasks, stopping }
+        Self { endpoint, incoming: Mutex::new(Some(incoming)), tasks }
     }
 }
 
@@ -47,7 +45,6 @@ impl Transport for QuicWire {
             incoming,
             sending: Arc::new(Semaphore::new(SENDING_MAX)),
             tasks: self.tasks.clone(),
-            stopping: self.stopping.clone(),
         }))
     }
 }
@@ -56,8 +53,7 @@ struct QuicSocket {
     endpoint: Endpoint,
     incoming: mpsc::Receiver<GossipMessage>,
     sending: Arc<Semaphore>,
-    tasks: TaskTracker,
-    stopping: CancellationToken,
+    tasks: Tasks,
 }
 
 #[async_trait]
@@ -67,7 +63,7 @@ impl Socket for QuicSocket {
             return Ok(());
         };
         let endpoint = self.endpoint.clone();
-        self.tasks.spawn(self.stopping.clone().run_until_cancelled_owned(async move {
+        self.tasks.spawn_for_request(self.tasks.until_stopped(async move {
             let _permit = permit;
             if let Err(error) = deliver(&endpoint, to, &message.serialize_to_vec()).await {
                 tracing::debug!(%to, %error, "gossip message lost");

@@ -19,13 +19,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::bounds::bounded;
 use super::certificate::{Certificate, CertificateError, TlsFiles};
 use super::entry::Remote;
 use super::stall::Stalling;
+use crate::tasks::Tasks;
 
 /// Connections at once, one for each worker that there may be and as many for others. Further ones wait in the kernel.
 const CONNECTIONS_MAX: u64 = 2_048;
@@ -75,8 +74,7 @@ pub enum HttpError {
 /// The open port.
 pub struct HttpServer {
     address: SocketAddr,
-    stopping: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 /// What each connection is served with.
@@ -84,7 +82,7 @@ pub struct HttpServer {
 struct Port {
     routes: Router,
     certificate: Option<Arc<Certificate>>,
-    stopping: CancellationToken,
+    tasks: Tasks,
 }
 
 impl HttpServer {
@@ -98,13 +96,13 @@ impl HttpServer {
         let listener = TcpListener::bind(settings.bind).await.map_err(bind)?;
         let address = listener.local_addr().map_err(bind)?;
         let routes = routes.layer(from_fn_with_state(settings.body_bytes_max, bounded));
-        let (stopping, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let tasks = Tasks::default();
         if let Some(certificate) = certificate.clone() {
-            tasks.spawn(stopping.clone().run_until_cancelled_owned(keep_up(certificate)));
+            tasks.supervise("HTTP certificate reload", keep_up(certificate));
         }
-        let port = Port { routes, certificate, stopping: stopping.clone() };
-        tasks.spawn(accept(listener, port, tasks.clone()));
-        Ok(Self { address, stopping, tasks })
+        let port = Port { routes, certificate, tasks: tasks.clone() };
+        tasks.supervise("HTTP listener", accept(listener, port));
+        Ok(Self { address, tasks })
     }
 
     /// The bound address.
@@ -114,8 +112,7 @@ impl HttpServer {
 
     /// Accepts no more, lets requests in progress finish for up to 2 s.
     pub async fn stop(&self) {
-        self.stopping.cancel();
-        self.tasks.close();
+        self.tasks.stop();
         if timeout(STOP_MAX, self.tasks.wait()).await.is_err() {
             tracing::warn!("http stopped with requests in progress");
         }
@@ -138,26 +135,18 @@ pub(super) fn connections_max(files_max: Option<u64>) -> usize {
     usize::try_from(quarter.clamp(1, CONNECTIONS_MAX)).expect("as many fit memory")
 }
 
-async fn accept(listener: TcpListener, port: Port, tasks: TaskTracker) {
+async fn accept(listener: TcpListener, port: Port) {
     let places = Arc::new(Semaphore::new(connections_max(getrlimit(Resource::Nofile).current)));
     loop {
-        let next = async {
-            let place = places.clone().acquire_owned().await;
-            (place, listener.accept().await)
-        };
-        let accepted = tokio::select! {
-            () = port.stopping.cancelled() => return,
-            accepted = next => accepted,
-        };
-        match accepted {
-            (Ok(place), Ok((stream, from))) => {
-                tasks.spawn(port.clone().greet(stream, from.ip(), place));
+        let place = places.clone().acquire_owned().await.expect("the semaphore is never closed");
+        match listener.accept().await {
+            Ok((stream, from)) => {
+                port.tasks.spawn_for_request(port.clone().greet(stream, from.ip(), place));
             }
-            (_, Err(error)) => {
+            Err(error) => {
                 tracing::warn!(%error, "http connection not accepted");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
-            (Err(_), _) => return,
         }
     }
 }
@@ -191,7 +180,7 @@ impl Port {
         let mut connection = std::pin::pin!(connection);
         let ended = tokio::select! {
             ended = connection.as_mut() => ended,
-            () = self.stopping.cancelled() => {
+            () = self.tasks.stopping() => {
                 connection.as_mut().graceful_shutdown();
                 connection.await
             }

@@ -1,7 +1,7 @@
 //! The inspector: one small actor on every node that answers questions of its peers about this process.
 //!
 //! Question and answer are opaque frames that are decoded fallibly: ractor's own decoding can panic, and versions
-//! differ. A crash loses nothing; it holds no state but what it was started with.
+//! differ. So no question can make it fail; if it fails all the same, the node stops.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort, SpawnErr, pg, re
 use ractor_cluster::RactorClusterMessage;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
+use tokio::task::JoinHandle;
 
 use super::LinkError;
 use crate::clock::{SystemClock, millis};
@@ -108,8 +109,12 @@ fn answer(question: &[u8], about: &About) -> Vec<u8> {
     serde_json::to_vec(&inspection).unwrap_or_default()
 }
 
-pub(super) async fn start(own: KeyId, about: Inspection) -> Result<ActorRef<InspectorMessage>, SpawnErr> {
-    Ok(Actor::spawn(None, Inspector, (own, about)).await?.0)
+/// Returns the actor, and a handle that resolves when it has ended.
+pub(super) async fn start(
+    own: KeyId,
+    about: Inspection,
+) -> Result<(ActorRef<InspectorMessage>, JoinHandle<()>), SpawnErr> {
+    Actor::spawn(None, Inspector, (own, about)).await
 }
 
 /// The inspector of a node, where that is linked, or this one.

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use ractor::{Actor, ActorRef, SpawnErr};
+use ractor::{Actor, ActorRef, ActorStatus, SpawnErr};
 use ractor_cluster::node::NodeConnectionMode;
 use ractor_cluster::{NodeServer, NodeServerMessage};
 
@@ -41,16 +41,18 @@ impl Server {
         Self { own, running: None }
     }
 
+    /// A server that has failed has no secret, so the next link starts a new one.
     pub(super) fn cookie(&self) -> Cookie {
-        self.running.as_ref().map_or(Cookie::NONE, |(cookie, _)| *cookie)
+        let alive = self.running.as_ref().filter(|(_, actor)| actor.get_status() < ActorStatus::Stopping);
+        alive.map_or(Cookie::NONE, |(cookie, _)| *cookie)
     }
 
     /// Starts it with a secret of its own, unless it runs.
     pub(super) async fn begin(&mut self) -> Result<(), SpawnErr> {
-        match self.running {
-            Some(_) => Ok(()),
-            None => self.adopt(Cookie::random()).await,
+        if self.cookie() == Cookie::NONE {
+            self.adopt(Cookie::random()).await?;
         }
+        Ok(())
     }
 
     /// Takes over a secret if it is smaller: so all nodes end with the same one. Sessions under the old secret end with their

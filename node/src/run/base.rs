@@ -7,9 +7,8 @@ use quorla_consensus::{Consensus, Fatal, ReadLevel, Storage};
 use quorla_ledger::{Ledger, ids};
 use quorla_platform::transport::Channel;
 use tokio::sync::watch;
-use tokio_util::task::TaskTracker;
 
-use super::{network::Network, report::Report, standing::Standing, stoppable};
+use super::{network::Network, report::Report, standing::Standing};
 use crate::{
     answer::{Attempts, Cluster, Dispatch},
     backup::Schedule,
@@ -22,11 +21,9 @@ use crate::{
     remote::{RelayingConversation, Teller},
     session::{ClientConversation, RelayedConversation},
     source::Source,
+    tasks::Tasks,
     trust::Trust,
 };
-
-/// By then a start has touched all that it needs, also where many nodes start at once: gossip, an election, the first leases.
-const SETTLED_AFTER: Duration = Duration::from_secs(30);
 
 /// Before a ledger that was not up to date is looked at again.
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(250);
@@ -41,8 +38,7 @@ pub(super) struct Base {
     /// Held while a storage is taken up, and for good by a node that stops.
     pub(super) turn: tokio::sync::Mutex<()>,
     pub(super) service: Gate,
-    pub(super) tasks: TaskTracker,
-    pub(super) stopping: watch::Sender<bool>,
+    pub(super) tasks: Tasks,
     gate: Gate,
     room: SubmitGate,
     pub(super) trust: Trust,
@@ -74,18 +70,12 @@ impl Base {
             holding: watch::Sender::default(),
             turn: tokio::sync::Mutex::default(),
             service,
-            tasks: TaskTracker::new(),
-            stopping: watch::Sender::default(),
+            tasks: Tasks::default(),
             gate,
             room: SubmitGate::default(),
             trust,
             attempts,
         }
-    }
-
-    /// Runs it until the node stops.
-    pub(super) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
-        self.tasks.spawn(stoppable(work, self.stopping.subscribe()));
     }
 
     /// From now on this node holds the ledger. Shows whether that has been up to date since: a new one begins with nothing, any
@@ -95,15 +85,15 @@ impl Base {
         let (members, link) = (network.company.members(), network.link.clone());
         let (kept, about) = ((room.clone(), trust.clone()), network.about(&self.config));
         let dispatch = Dispatch::new(consensus.clone(), members, link, attempts.clone(), kept, about);
-        self.spawn(dispatch.clone().follow());
-        self.spawn(dispatch.clone().post_notifications());
-        self.spawn(give_up_leadership(consensus.clone()));
-        self.spawn(Standing::new(self, consensus.clone()).watch());
+        self.tasks.supervise("client wake-ups", dispatch.clone().follow());
+        self.tasks.supervise("notifications", dispatch.clone().post_notifications());
+        self.tasks.supervise("leadership handover", give_up_leadership(consensus.clone()));
+        self.tasks.supervise("membership check", Standing::new(self, consensus.clone()).watch());
         if let Some(schedule) = Schedule::configured(&self.config, &consensus, &network.readiness) {
-            self.spawn(schedule.run());
+            self.tasks.supervise("backups", schedule.run());
         }
         let (caught_up, is_current) = watch::channel(false);
-        self.spawn(catch_up(consensus.clone(), caught_up));
+        self.tasks.supervise_finite("ledger catch-up", catch_up(consensus.clone(), caught_up));
         self.holding.send_replace(Some(Holding { storage, consensus, dispatch, is_current: is_current.clone() }));
         is_current
     }
@@ -133,7 +123,7 @@ impl Base {
         let dispatch = move || holding.borrow().as_ref().map(|holding| holding.dispatch.clone());
         self.network.front.open(Cluster::new(self.source.clone(), self.trust.clone(), dispatch));
         if let Source::There(remote) = &self.source {
-            self.spawn(remote.clone().keep());
+            self.tasks.supervise("remote ledger", remote.clone().keep());
         }
         let source = self.source.clone();
         let totals = |ledger: &Ledger| QueueTotals::of(ledger.queue_counts(), ledger.paused_queues());
@@ -146,12 +136,8 @@ impl Base {
             readiness: self.network.readiness.clone(),
             key: ids::NodeKey(self.network.own.key.0),
         };
-        self.spawn(report.run());
-        self.spawn(async {
-            tokio::time::sleep(SETTLED_AFTER).await;
-            quorla_actors::pages::forget_start();
-        });
-        self.spawn(self.trust.clone().keep());
+        self.tasks.supervise("status report", report.run());
+        self.tasks.supervise("trust", self.trust.clone().keep());
         self.service.open();
     }
 
@@ -163,20 +149,20 @@ impl Base {
         let source = self.source.clone();
         let company = self.network.company.clone();
         self.network.endpoint.routes().to_actors(move |NodeStream { from, channel, duplex, .. }| match channel {
-            Channel::OUTPUT => drop(tasks.spawn(output.clone().serve(duplex))),
+            Channel::OUTPUT => drop(tasks.spawn_for_request(output.clone().serve(duplex))),
             // Only nodes with the ledger check who may type, so streams from other nodes are dropped.
             Channel::TERMINAL if source.is_member(&from.key) => {
                 let terminals = Arc::clone(&terminals);
-                tasks.spawn(async move { terminals.serve(duplex).await });
+                tasks.spawn_for_request(async move { terminals.serve(duplex).await });
             }
             Channel::TERMINAL => {}
-            Channel::TRUST => drop(tasks.spawn(trust.clone().serve(PeerCertificate::clone(&from), duplex))),
+            Channel::TRUST => drop(tasks.spawn_for_request(trust.clone().serve(PeerCertificate::clone(&from), duplex))),
             // Who only works itself drops the stream: it is asked elsewhere.
             Channel::WORKER => {
                 if let Some(Holding { consensus, dispatch, is_current, .. }) = holding.borrow().clone() {
                     let teller =
                         Teller { consensus, closing: dispatch.closing(), company: company.clone(), is_current };
-                    tasks.spawn(teller.serve(PeerCertificate::clone(&from), duplex));
+                    tasks.spawn_for_request(teller.serve(PeerCertificate::clone(&from), duplex));
                 }
             }
             _ => agents.accept(ids::NodeKey(from.key.0), duplex),
@@ -188,7 +174,7 @@ impl Base {
         let holding = self.holding.subscribe();
         self.network.endpoint.routes().to_hooks(move |stream| {
             let Some(Holding { dispatch, .. }) = holding.borrow().clone() else { return };
-            tasks.spawn(crate::remote::hook::serve(stream, |request| dispatch.deliver(request)));
+            tasks.spawn_for_request(crate::remote::hook::serve(stream, |request| dispatch.deliver(request)));
         });
     }
 
@@ -204,7 +190,7 @@ impl Base {
             // Those of revoked keys the endpoint closes.
             if !matches!(connection.peer().shown, Shown::Certificate(_)) {
                 let (trust, peer) = (trust.clone(), connection.peer().clone());
-                tasks.spawn(connection.close_when(async move { trust.shuts_out(&peer).await }));
+                tasks.spawn_for_request(connection.close_when(async move { trust.shuts_out(&peer).await }));
             }
             let opened = match (holding.borrow().clone(), &source) {
                 // It may have a ledger of its own that has not caught up.
@@ -225,7 +211,7 @@ impl Base {
         self.network.endpoint.routes().to_relayed(move |stream: RawStream| {
             let Some(Holding { dispatch, .. }) = holding.borrow().clone() else { return };
             let clients = clients.clone();
-            tasks.spawn(async move {
+            tasks.spawn_for_request(async move {
                 if let Some(conversation) = RelayedConversation::begin(dispatch, stream).await
                     && let Err(error) = clients.open_session(Box::new(conversation))
                 {

@@ -5,7 +5,7 @@ use thiserror::Error;
 
 use crate::{
     endpoint::EndpointError, gossip::GossipError, http::HttpError, identity::IdentityError, link::LinkError,
-    metrics::MetricsError,
+    metrics::MetricsError, tasks::TaskFailure,
 };
 
 /// See the variants; each says what was attempted.
@@ -64,6 +64,9 @@ pub enum NodeError {
     /// Its warden is gone, and with it every attempt (R17).
     #[error("the node stops: its warden is gone")]
     WardenIsGone,
+    /// A background task panicked, or returned although it has to run as long as the node does.
+    #[error("the node stops: {0}")]
+    Task(#[from] TaskFailure),
 }
 
 impl NodeError {
@@ -91,7 +94,7 @@ impl NodeError {
             Self::Twin { .. } => "keys_in_use",
             Self::Fatal(Fatal::LetGo) => "data_dir_let_go",
             Self::Fatal(Fatal::Lost { .. }) => "data_dir_lost_entries",
-            Self::Fatal(_) => "node_cannot_go_on",
+            Self::Fatal(_) | Self::Task(_) => "node_cannot_go_on",
             Self::WardenIsGone => "warden_is_gone",
         }
     }
@@ -134,6 +137,9 @@ impl NodeError {
             Self::Fatal(Fatal::UnknownVersion { .. }) => Some("Upgrade this node."),
             Self::Fatal(Fatal::Superseded { .. } | Fatal::LetGo | Fatal::Lost { .. }) => {
                 Some("Start the node again: it sets its data aside and joins again.")
+            }
+            Self::Task(_) | Self::Fatal(Fatal::Task { .. }) => {
+                Some("This is a bug in Quorla. Start the node again, and report the bug with the node's log.")
             }
             _ => None,
         }

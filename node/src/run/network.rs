@@ -23,6 +23,7 @@ use crate::{
     peers::PeerBook,
     remote::RemoteLedger,
     source::Source,
+    tasks::Tasks,
     transport::QuicTransport,
     trust::JobTokens,
 };
@@ -206,6 +207,7 @@ impl Network {
         admit_wanted(&consensus);
         let taker = consensus.clone();
         let runtime = tokio::runtime::Handle::current();
+        let streams = Tasks::default();
         self.endpoint.routes().to_consensus(move |stream| {
             let consensus = taker.clone();
             let NodeStream { from, channel, duplex, .. } = stream;
@@ -216,8 +218,8 @@ impl Network {
             };
             // Votes stay on the control thread, where they arrive; everything else is the node's own runtime's work.
             match channel {
-                Channel::VOTE => drop(tokio::spawn(served)),
-                _ => drop(runtime.spawn(served)),
+                Channel::VOTE => drop(streams.spawn_for_request(served)),
+                _ => drop(streams.spawn_for_request_on(served, &runtime)),
             }
         });
         let founding = storage.identity().raft_id == FOUNDING_RAFT_ID;

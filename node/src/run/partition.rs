@@ -19,7 +19,7 @@ impl Node {
         let peers: BTreeSet<KeyId> = all.filter(|key| *key != network.own.key).collect();
         tracing::warn!(seconds = span.as_secs(), "this node is cut off from its peers for a drill");
         endpoint.refuse_keys(trust.revoked().into_iter().chain(peers).collect());
-        self.base.spawn(async move {
+        self.base.tasks.supervise_finite("partition drill", async move {
             tokio::time::sleep(span).await;
             endpoint.refuse_keys(trust.revoked());
             tracing::warn!("this node takes part again");

@@ -16,13 +16,17 @@ use crate::{
 const COUNT_EVERY: Duration = Duration::from_secs(5);
 
 impl Base {
-    /// Watches the disks, the space that jobs take, and the warden, and counts the traffic of the connections.
+    /// Watches the disks, the space that jobs take, the output writer and the warden, and counts the traffic of the connections.
     pub(super) fn watch(&self, guard: Guard, store: Arc<OutputStore>, processes: &ProcessAgent) {
-        self.spawn(guard.run(store, self.network.readiness.clone()));
-        self.spawn(DirectoryGuard::new(processes.directories(), &self.config).run());
-        self.spawn(follow_warden(processes.answers(), self.network.readiness.require("warden")));
+        let output = Arc::clone(&store);
+        self.tasks.supervise("output writer", async move { output.writer_ended().await });
+        self.tasks.supervise("disk guard", guard.run(store, self.network.readiness.clone()));
+        self.tasks.supervise("directory guard", DirectoryGuard::new(processes.directories(), &self.config).run());
+        // Returns when the warden is gone, which ends the node with an error of its own.
+        let readiness = follow_warden(processes.answers(), self.network.readiness.require("warden"));
+        self.tasks.supervise_finite("warden readiness", readiness);
         let (endpoint, metrics) = (self.network.endpoint.clone(), self.network.metrics.clone());
-        self.spawn(async move {
+        self.tasks.supervise("traffic metrics", async move {
             let mut pause = tokio::time::interval(COUNT_EVERY);
             loop {
                 pause.tick().await;

@@ -20,6 +20,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{error, fmt, hash, str};
 
+use bincode::config::Config;
+use bincode::error::{DecodeError, EncodeError};
 use bytes::{Bytes, BytesMut};
 use futures::Stream;
 use schemars::JsonSchema;
@@ -36,14 +38,14 @@ TRAITS = {
 """Traits whose derives have other names."""
 
 
-def program(package: Path) -> str:
-    """The program for the library in this folder."""
-    library = Library(package / "src")
-    parts = [*library.uses(), *library.loose()]
+def program(root: Path) -> str:
+    """The program for the library in these sources."""
+    library = Library(root)
+    parts = [*library.uses(), *library.loose(), *library.implementations()]
     for name in library.types():
         parts += [*library.item(name), *library.traits(name), *library.methods(name)]
     unformatted = HEAD + "\n".join(parts)
-    rustfmt = ["rustfmt", "--edition", "2024", "--config-path", str(package.parent)]
+    rustfmt = ["rustfmt", "--edition", "2024", "--config-path", str(root)]
     return subprocess.run(rustfmt, input=unformatted, text=True, stdout=subprocess.PIPE, check=True).stdout
 
 
@@ -109,10 +111,29 @@ def snake(name: str) -> str:
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()
 
 
-def reexported(text: str) -> list[str]:
-    """The names that a file brings from others."""
-    lists = re.findall(r"^pub use [\w:]+::(?:\{(.*?)\}|(\w+));", text, re.MULTILINE | re.DOTALL)
-    return [name for many, one in lists for name in split(many or one)]
+def source(file: Path) -> str:
+    """A file without its comments, its tests, and the items that the documentation hides."""
+    text = re.sub(r"(?:^| +)//.*", "", file.read_text(), flags=re.MULTILINE)
+    text = text.partition("\n#[cfg(test)]\nmod tests")[0]
+    text = re.sub(r"#\[doc\(hidden\)\]\s+((?:#\[.*\s+)*)pub ", r"\1pub(crate) ", text)
+    # Private aliases and constants are replaced with what they stand for.
+    for name, value in re.findall(r"^(?:type|const) (\w+)(?:: usize)? = (.*);", text, re.MULTILINE):
+        text = re.sub(rf"\b{name}\b", value, text)
+    return text
+
+
+def exports(root: Path, file: Path) -> dict[str, Path]:
+    """The public items of a module and of its public modules: each path, and the file that declares the item."""
+    text = source(file)
+    folder = file.parent if file.stem == "lib" else file.with_suffix("")
+    kinds = "struct|enum|trait|type|(?:const |async )*fn|const"
+    found = dict.fromkeys(re.findall(rf"^pub (?:{kinds}) (\w+)", text, re.MULTILINE), file)
+    for module, names in re.findall(r"^pub use (\w+)::\{?(.*?)\}?;", text, re.MULTILINE | re.DOTALL):
+        inner = exports(root, root / "api/src/lib.rs" if module == "quorla_api" else folder / f"{module}.rs")
+        found |= inner if names == "*" else {name: inner[name] for name in split(names)}
+    for module in re.findall(r"^pub mod (\w+);", text, re.MULTILINE):
+        found |= {f"{module}::{path}": home for path, home in exports(root, folder / f"{module}.rs").items()}
+    return found
 
 
 @dataclass
@@ -126,50 +147,65 @@ class Item:
 
 
 class Library:
-    """The sources, without their tests."""
+    """The sources of `quorla-client`, and of `quorla-api`, whose items it offers too."""
 
-    def __init__(self, folder: Path) -> None:
-        self._texts = {}
-        for file in sorted(folder.rglob("*.rs")):
-            text = re.sub(r" *//.*", "", file.read_text()).partition("\n#[cfg(test)]\nmod tests")[0]
-            # Private aliases and constants are replaced with what they stand for.
-            for name, value in re.findall(r"^(?:type|const) (\w+)(?:: usize)? = (.*);", text, re.MULTILINE):
-                text = re.sub(rf"\b{name}\b", value, text)
-            if file.stem != "tests":
-                self._texts[str(file.relative_to(folder).with_suffix(""))] = text
+    def __init__(self, root: Path) -> None:
+        self._exports = dict(sorted(exports(root, root / "client/src/lib.rs").items()))
+        files = sorted(file for crate in ("api", "client") for file in (root / crate / "src").rglob("*.rs"))
+        self._texts = {file: source(file) for file in files if file.stem != "tests"}
         self._all = "\n".join(self._texts.values())
-        self._root = reexported(self._texts["lib"])
-        modules = re.findall(r"^pub mod (\w+);", self._texts["lib"], re.MULTILINE)
-        item = re.compile(r"^pub (?:struct|enum|trait) (\w+)", re.MULTILINE)
-        self._modules = {name: item.findall(self._texts[name]) + reexported(self._texts[name]) for name in modules}
+        self._homes: dict[str, Path] = {}
+        """The file of each struct and enum."""
+        for path, home in self._exports.items():
+            name = path.rpartition("::")[2]
+            if re.search(rf"^pub (struct|enum) {name}\b", self._texts[home], re.MULTILINE):
+                assert self._homes.setdefault(name, home) == home, f"two public types are called {name}"
 
-        # What programs make, because a function takes it.
-        self._taken = " ".join(kind for name in self.types() for one in self._functions(name) for kind in one.arguments)
+        # What programs make, because a function takes it. Views, rows and records come from the cluster.
+        taken = " ".join(kind for name in self.types() for one in self._functions(name) for kind in one.arguments)
+        self._taken = re.sub(r"\w+(View|Row|Record)\b", "", taken)
 
     def types(self) -> list[str]:
-        """The names of all public types."""
-        names = set(self._root).union(*self._modules.values())
-        return sorted(name for name in names if name[0].isupper() and not name.isupper())
+        """The names of all public structs and enums."""
+        return sorted(self._homes)
 
     def uses(self) -> Iterator[str]:
-        """Each type by all its paths."""
-        yield f"use quorla_client::{{{', '.join(self._root)}}};"
-        for module, names in self._modules.items():
-            known = [f"{name} as _" if name in self._root else name for name in names]
-            yield f"use quorla_client::{module}::{{{', '.join(['self', *known])}}};"
+        """Each item by all its paths. Functions and constants of modules are used by their paths."""
+        seen = set()
+        for path in self._exports:
+            module, _, name = path.rpartition("::")
+            if module and module not in seen:
+                yield f"use quorla_client::{module};"
+            is_type = name[0].isupper() and not name.isupper()
+            is_new = name not in seen and (is_type or not module)
+            yield f"use quorla_client::{path}{'' if is_new else ' as _'};"
+            seen |= {module, name} if is_new else {module}
 
     def loose(self) -> Iterator[str]:
         """Constants and functions that belong to no type."""
-        for module, text in self._texts.items():
-            path = f"{module}::" if module in self._modules else ""
-            for name, kind, value in re.findall(r"^pub const (\w+): (.*?) = (.*);", text, re.MULTILINE):
-                if path or name in self._root:
-                    yield f"const _: {kind} = {path}{name};"
+        for path, home in self._exports.items():
+            name, text = path.rpartition("::")[2], self._texts[home]
+            for kind, value in re.findall(rf"^pub const {name}: (.*?) =\s(.*)", text, re.MULTILINE):
+                yield f"const _: {kind} = {path};"
                 # What was within a bound stays so.
                 bound = {"MAX": ">=", "MIN": "<="}.get(name.rpartition("_")[2])
-                if bound and re.fullmatch(r"[\d_ <*]+", value):
-                    yield f"const _: () = assert!({path}{name} {bound} {value});"
-            yield from (one.used(path + one.name) for one in functions(text) if path or one.name in self._root)
+                if bound and re.fullmatch(r"[\d_ <*]+;", value):
+                    yield f"const _: () = assert!({path} {bound} {value[:-1]});"
+            yield from (one.used(path) for one in functions(text) if one.name == name)
+
+    def implementations(self) -> Iterator[str]:
+        """Each trait, implemented with the members that it has now. They forward to a copy of the trait."""
+        for path, home in self._exports.items():
+            name = path.rpartition("::")[2]
+            found = re.search(rf"^pub trait {name}\b(.*?)\{{(.*?)^\}}", self._texts[home], re.MULTILINE | re.DOTALL)
+            if not found:
+                continue
+            members = [f"type {kind} = T::{kind};" for kind in re.findall(r"^    type (\w+)", found[2], re.MULTILINE)]
+            for declared, function, arguments in re.findall(r"^    (fn (\w+)\((.*?)\).*);", found[2], re.MULTILINE):
+                given = [one.partition(":")[0].replace("self", "self.0") for one in split(arguments)]
+                members.append(f"{declared} {{ T::{function}({', '.join(given)}) }}")
+            yield f"trait Own{name}{found[1]}{{{found[2]}}} struct With{name}<T>(T);"
+            yield f"impl<T: Own{name}> {name} for With{name}<T> {{ {' '.join(members)} }}"
 
     def item(self, name: str) -> Iterator[str]:
         """The fields or the variants of a type."""
@@ -210,10 +246,11 @@ class Library:
                 yield one.used(f"{name}::{one.name}", name + arguments, generics)
 
     def _declared(self, name: str) -> Item:
-        found = re.search(rf"^pub (struct|enum) {name}\b(<.*?>)?.*", self._all, re.MULTILINE)
+        text = self._texts[self._homes[name]]
+        found = re.search(rf"^pub (struct|enum) {name}\b(<.*?>)?.*", text, re.MULTILINE)
         assert found, f"{name} is declared nowhere"
-        attributes = self._all[: found.start()].rpartition("\n\n")[2]
-        body = self._all[found.end() :].partition("\n}")[0] if found[0].endswith("{") else ""
+        attributes = text[: found.start()].rpartition("\n\n")[2]
+        body = text[found.end() :].partition("\n}")[0] if found[0].endswith("{") else ""
         derives = [one for listed in re.findall(r"#\[derive\((.*)\)\]", attributes) for one in split(listed)]
         return Item(found[1], found[2] or "", derives, body)
 

@@ -1,4 +1,4 @@
-"""The whole public interface: `make surface VERSION=0.2.0` records it for a release.
+"""The whole public interface: `make surface VERSION=0.3.0` records it for a release.
 
 `test_released.py` compares today's with that of each release.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import re
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -16,6 +17,7 @@ import outputs
 import package
 import sources
 from cluster import Cluster, fetch, tries
+from formats import Formats
 from offer import Offer, Offers
 from openapi import Document
 from sources import ROOT
@@ -84,17 +86,21 @@ def write(surface: Surface, file: Path) -> None:
 
 
 def main(version: str) -> None:
-    """Records the public interface of the version that is about to be released."""
+    """Records the public interface of the commit that is checked out, as this release."""
     folder = RELEASED / version
     with Cluster(NODES) as cluster:
         write(of_today(cluster, {}), folder / "surface.json")
-    (folder / "library.rs").write_text(library.program(ROOT / "client"))
+    (folder / "commit").write_bytes(subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT))
+    Formats.of_sources().write(folder / "formats.json")
+    (folder / "library.rs").write_text(library.program(ROOT))
     shutil.copytree(ROOT / "client/examples", folder / "examples")
     for crate in ("client", "ledger"):
         golden = ROOT / crate / "tests" / crate / "golden"
         shutil.copytree(golden, folder / "golden" / crate, ignore=shutil.ignore_patterns("*.rs"))
     # Keys that are commented out in the sample show their default.
     sample = re.sub(r"^# ([a-z_]+ = .*)", r"\1", (ROOT / "cluster.toml").read_text(), flags=re.MULTILINE)
+    # An identity provider is refused unless it gives some role.
+    sample = sample.replace("admins = []", 'admins = ["quorla-admins"]')
     (folder / "config").mkdir()
     (folder / "config/usual.toml").write_text(re.sub(r"^#.*\n", "", sample, flags=re.MULTILINE).lstrip())
     print(f"written: {folder.relative_to(ROOT)}")

@@ -78,7 +78,7 @@ fn table_files_stay_open_below_that_limit() {
     assert_eq!(open.filter(is_table).count(), 230);
 }
 
-const LARGE_ENTRY: [u8; 20_000] = [1; 20_000];
+static LARGE_ENTRY: [u8; 20_000] = [1; 20_000];
 
 /// Oldest first.
 fn blob_files(directory: &Path) -> Vec<PathBuf> {

@@ -1,8 +1,7 @@
 //! The ids that a client draws: of jobs and of other mutating requests.
 //!
 //! 128 bits: 48 of milliseconds (of the server's clock, so that a client whose clock is wrong is not refused) and 80
-//! random ones. The text form puts the random part first, so that a short prefix tells jobs apart. A client that
-//! submits many jobs may use the first four characters as a counter.
+//! random ones. The text form puts the random part first, so that a short prefix tells jobs apart.
 
 use std::fmt;
 use std::str::FromStr;

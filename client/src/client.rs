@@ -36,8 +36,8 @@ pub use queues::PauseTerms;
 pub use terminals::{Typist, Watcher};
 pub use tokens::{TokenOptions, TokenTerms};
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorla_api::limits::RETRY_MS_MAX;
@@ -47,7 +47,6 @@ use crate::clock::{Stopwatch, wall_ms};
 use crate::connection::{Connection, Dialer};
 use crate::error::Error;
 use crate::identity::Identity;
-use crate::job_ids::JobIds;
 use crate::keeper::Keeper;
 use crate::options::Options;
 use crate::retry::{RetryRules, Route, Step, Tries, TryOutcome};
@@ -80,7 +79,6 @@ struct Inner {
     identity: Arc<Identity>,
     options: Options,
     applied_index: AtomicU64,
-    job_ids: Mutex<JobIds>,
 }
 
 impl Client {
@@ -124,7 +122,7 @@ impl Client {
     }
 
     fn new(keeper: Keeper, identity: Arc<Identity>, options: Options, read: ReadLevel) -> Self {
-        let inner = Inner { keeper, identity, options, applied_index: AtomicU64::new(0), job_ids: Mutex::default() };
+        let inner = Inner { keeper, identity, options, applied_index: AtomicU64::new(0) };
         Self { inner: Arc::new(inner), read, certificate: None }
     }
 
@@ -164,20 +162,16 @@ impl Client {
     /// A fresh job id, by the server's clock.
     #[must_use]
     pub fn draw_job_id(&self) -> JobId {
-        self.job_id_at(self.server_ms())
+        JobId::from_parts(self.server_ms(), rand::random())
     }
 
     /// New job ids with the same time, in rising order, so that jobs submitted together are listed in their order.
     #[must_use]
     pub fn draw_job_ids(&self, count: usize) -> Vec<JobId> {
         let now_ms = self.server_ms();
-        let mut ids: Vec<JobId> = (0..count).map(|_| self.job_id_at(now_ms)).collect();
+        let mut ids: Vec<JobId> = (0..count).map(|_| JobId::from_parts(now_ms, rand::random())).collect();
         ids.sort_unstable_by_key(|id| id.as_u128());
         ids
-    }
-
-    fn job_id_at(&self, time_ms: u64) -> JobId {
-        self.inner.job_ids.lock().unwrap_or_else(PoisonError::into_inner).draw(time_ms)
     }
 
     /// A fresh id of an array, by the server's clock.

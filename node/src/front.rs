@@ -178,7 +178,7 @@ impl Front {
     }
 
     /// The time for new ids, in milliseconds since 1970.
-    pub(crate) fn time_ms(&self) -> u64 {
+    fn time_ms(&self) -> u64 {
         self.shared.behind.get().map_or(0, |behind| behind.time_ms())
     }
 }

@@ -37,16 +37,6 @@ async fn each_of_many_concurrent_submits_gets_its_own_answer() {
 }
 
 #[tokio::test]
-async fn most_of_many_ids_share_their_first_three_characters_with_others() {
-    let authority = Authority::new();
-    let server = Server::start(&authority, accept_all);
-    let client = Client::connect(options(&authority, &[&server])).await.unwrap();
-    let mut ids = client.draw_job_ids(1_000);
-    ids.dedup_by_key(|id| id.short()[..3].to_owned());
-    assert!(ids.len() <= 130, "100 random ids, and 900 in groups of 32: {ids:?}");
-}
-
-#[tokio::test]
 async fn the_ids_of_jobs_submitted_together_rise_in_their_order() {
     let authority = Authority::new();
     let server = Server::start(&authority, accept_all);

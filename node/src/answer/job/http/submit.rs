@@ -8,7 +8,6 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, StreamExt as _, stream};
-use quorla_client::job_ids::JobIds;
 use quorla_client::{ErrorBody, ErrorCode, JobRequest, ReadJobError, Reply, Request, Submit, Submitted, text};
 use serde_json::json;
 
@@ -106,13 +105,10 @@ pub(super) async fn submit(asked: Asked, (Key(key), jobs): (Key, Jobs)) -> Answe
     }
 }
 
-/// Under an id that is drawn here. The key of the header is for a job that has none of its own.
+/// Submits a job under a new id. `key`, from the header, is used if the job has no idempotency key of its own.
 pub(crate) async fn submit_one(asked: &Asked, key: Option<String>, mut job: JobRequest) -> Answer<Submitted> {
     job.idempotency_key = job.idempotency_key.or(key);
-    send(asked, Submit { job_id: asked.front().draw_job(), job }).await
-}
-
-async fn send(asked: &Asked, submit: Submit) -> Answer<Submitted> {
+    let submit = Submit { job_id: asked.front().draw_job(), job };
     Ok(ask!(asked, Request::Submit(Box::new(submit)), Reply::Submitted))
 }
 
@@ -120,13 +116,11 @@ async fn submit_lines(asked: Asked, body: Body) -> Answer<Live> {
     let mut lines = Box::pin(lines(body, asked.body_bytes_max()));
     // Before the answer begins: a client may wait for a word before it sends anything.
     let first = lines.next().await.ok_or_else(|| Problem::invalid("submit jobs: the body has no lines"))??;
-    let mut job_ids = JobIds::default();
     let answers = stream::iter([Ok(first)]).chain(lines).map(move |read| {
         let asked = asked.clone();
-        let job_id = job_ids.draw(asked.front().time_ms());
         async move {
             let submitted = match read.and_then(|(before, text)| read_job(before, &text)) {
-                Ok(job) => send(&asked, Submit { job_id, job }).await,
+                Ok(job) => submit_one(&asked, None, job).await,
                 Err(problem) => Err(problem),
             };
             submitted.map_or_else(|problem| line(&problem), |submitted| line(&submitted))

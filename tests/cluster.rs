@@ -14,7 +14,6 @@ mod birth;
 mod command_line;
 mod copies;
 mod counted;
-mod datagrams;
 mod definitions;
 mod dev;
 mod dispatch;

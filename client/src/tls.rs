@@ -12,7 +12,6 @@ use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-use crate::datagrams;
 use crate::error::SetupError;
 use crate::pinned::Pinned;
 use crate::token::Token;
@@ -214,7 +213,6 @@ fn transport() -> quinn::TransportConfig {
     transport.keep_alive_interval(Some(KEEP_ALIVE));
     transport.stream_receive_window(STREAM_WINDOW_BYTES.into());
     transport.max_concurrent_uni_streams(0_u32.into());
-    datagrams::send_large(&mut transport);
     transport
 }
 

@@ -10,7 +10,6 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 use super::{Connection, ExchangeError, Lane, Link};
 use crate::clock::{Stopwatch, wall_ms};
-use crate::datagrams;
 use crate::error::{Error, SetupError};
 use crate::identity::Identity;
 use crate::retry::TryOutcome;
@@ -217,7 +216,5 @@ fn endpoint(bind: SocketAddr) -> std::io::Result<quinn::Endpoint> {
     socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES)?;
     socket.set_send_buffer_size(SOCKET_BUFFER_BYTES)?;
     socket.bind(&bind.into())?;
-    let mut config = quinn::EndpointConfig::default();
-    datagrams::receive_large(&mut config);
-    quinn::Endpoint::new(config, None, socket.into(), Arc::new(quinn::TokioRuntime))
+    quinn::Endpoint::new(quinn::EndpointConfig::default(), None, socket.into(), Arc::new(quinn::TokioRuntime))
 }

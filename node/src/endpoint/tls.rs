@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{ConnectionId, EndpointConfig, IdleTimeout, VarInt};
-use quorla_client::{ALPN as CLIENT_ALPN, ENTRY_ALPN, SERVER_NAME, datagrams};
+use quorla_client::{ALPN as CLIENT_ALPN, ENTRY_ALPN, SERVER_NAME};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
@@ -82,7 +82,6 @@ impl Tls {
     pub(super) fn endpoint_config(&self) -> EndpointConfig {
         let mut config = EndpointConfig::new(Arc::new(ResetKey::of(&self.identity.current().credentials.key)));
         config.cid_generator(|| Box::new(ConnectionIds));
-        datagrams::receive_large(&mut config);
         config
     }
 
@@ -144,7 +143,6 @@ fn dialled_transport(idle: IdleTimeout, idle_timeout: Duration) -> quinn::Transp
 
 fn common_transport(idle: IdleTimeout) -> quinn::TransportConfig {
     let mut transport = quinn::TransportConfig::default();
-    datagrams::send_large(&mut transport);
     transport
         .max_idle_timeout(Some(idle))
         .initial_rtt(INITIAL_RTT)

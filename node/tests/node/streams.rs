@@ -98,22 +98,6 @@ async fn transport_keeps_the_contract() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nodes_on_loopback_send_large_datagrams() {
-    let pair = Pair::new();
-    let connection = soon(pair.first.connect(&address(&pair.second), Traffic::Bulk)).await.unwrap();
-    let mut duplex = pair.open(Channel::APPEND).await;
-    duplex.sink.send(Bytes::from("x")).await.unwrap();
-    let (mut stream, _) = pair.next().await;
-    soon(async {
-        while connection.stats().path.current_mtu < 6_000 {
-            duplex.sink.send(Bytes::from(vec![0; 30_000])).await.unwrap();
-            stream.duplex.source.recv().await.unwrap();
-        }
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn sender_is_known_by_its_certificate() {
     let pair = Pair::new();
     let mut duplex = pair.open(Channel::APPEND).await;
@@ -215,18 +199,4 @@ async fn peer_that_shut_down_is_reached_again_when_it_is_back() {
         }
     };
     assert_eq!(soon(reached).await.0.channel, Channel::APPEND);
-}
-
-#[tokio::test]
-async fn a_new_connection_may_send_several_large_datagrams_without_waiting() {
-    let pair = Pair::new();
-    let connection = soon(pair.first.connect(&address(&pair.second), Traffic::Bulk)).await.unwrap();
-    let large = async {
-        while connection.stats().path.current_mtu < 6_000 {
-            tokio::task::yield_now().await;
-        }
-        connection.stats().path
-    };
-    let path = soon(large).await;
-    assert!(path.cwnd >= 8 * u64::from(path.current_mtu), "{path:?}");
 }

@@ -18,7 +18,6 @@ pub mod membership;
 pub mod messages;
 pub mod metrics;
 pub mod output;
-pub mod pages;
 pub mod planning;
 pub mod process;
 pub mod replica;

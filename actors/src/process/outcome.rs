@@ -108,8 +108,8 @@ pub struct Usage {
     pub user_ms: u64,
     /// CPU time in the kernel.
     pub system_ms: u64,
-    /// Largest resident set of any one of its processes, and never less than the warden's own, some megabytes: the kernel
-    /// counts the memory that a process began in. With a memory limit, the most that all together had.
+    /// The largest resident set of any one of its processes. It is never less than the warden's, about 15 MiB, because the
+    /// kernel also counts the memory of a process before `exec`. With a memory limit, the peak of all processes together.
     pub max_rss_bytes: u64,
 }
 

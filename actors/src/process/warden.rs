@@ -110,8 +110,6 @@ impl Warden {
     }
 
     fn serve(mut self) -> io::Result<()> {
-        crate::pages::forget_start();
-        crate::pages::forget_peak();
         loop {
             self.link.flush();
             self.arm()?;

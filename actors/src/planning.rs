@@ -12,7 +12,7 @@ use quorla_ledger::{
     defect::Defect,
     ids::Fence,
     ledger::Ledger,
-    limits::{EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
+    limits::{EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
     plan::{Plan, PlanCursor},
     record::MetaRecord,
     reply::Reply,
@@ -20,7 +20,7 @@ use quorla_ledger::{
 };
 
 use permits::{Permits, Rated};
-use retention::{COMMAND_JOBS_MAX, History, Retention};
+use retention::{History, Retention};
 use schedules::Schedules;
 
 mod permits;
@@ -31,7 +31,7 @@ mod schedules;
 const ASSIGNMENTS_MAX: usize = 256;
 /// After a plan that found nothing, before the next one: planning looks at every node for each demand.
 const FRUITLESS_PAUSE: Millis = Millis(50);
-/// How long retention waits after it has removed everything that was due. A large surplus ends the pause early.
+/// How long retention waits after a scan has found nothing to remove. A large surplus ends the pause early.
 const RETENTION_PAUSE: Millis = Millis(5_000);
 
 /// Runs that are advanced together.
@@ -123,7 +123,7 @@ pub struct Planner {
     plan_from: Option<PlanCursor>,
     permits: Permits,
     schedules: Schedules,
-    /// Kinds of history whose removal has caught up, until they are looked at again.
+    /// When to scan again, for each kind of history that had nothing to remove.
     retain_again_at: BTreeMap<Task, Millis>,
     asserted_upto: u64,
 }
@@ -228,7 +228,7 @@ impl Planner {
                 continue;
             }
             let commands = self.expiries(task, meta, history, now);
-            if retention::catches_up(&commands) {
+            if commands.is_empty() {
                 self.retain_again_at.insert(task, now.after(RETENTION_PAUSE));
             }
             proposals.extend(commands.into_iter().map(|command| Proposal::new(task, command)));
@@ -241,9 +241,6 @@ impl Planner {
         if let Some(rated) = rated {
             let attempt = if let Some(Reply::Assigned(attempt)) = reply { Some(*attempt) } else { None };
             self.permits.answered(rated, attempt);
-        }
-        if *task == Task::ExpireJobs && !retention::removed_all_jobs(reply) {
-            self.retain_again_at.remove(task);
         }
         if let Some(left) = self.outstanding.get_mut(task) {
             *left -= 1;
@@ -307,7 +304,7 @@ impl Planner {
         match task {
             Task::ExpireJobs => {
                 let jobs = retention.jobs(meta, history, now);
-                let each = jobs.chunks(COMMAND_JOBS_MAX);
+                let each = jobs.chunks(EXPIRED_JOBS_MAX);
                 each.map(|jobs| Command::ExpireJobs { jobs: jobs.to_vec() }).collect()
             }
             Task::ExpireRequests => {
@@ -339,11 +336,9 @@ impl Planner {
         }
     }
 
-    /// Lets tasks with a large surplus go on. [`Self::retention_is_due`] can't see that itself, because it has no ledger.
+    /// Resumes the tasks that have a large surplus. [`Self::retention_is_due`] can't see that itself, because it has no ledger.
     fn end_retention_pauses(&mut self, meta: &MetaRecord) {
-        // The surplus still includes the records that commands in flight will remove.
-        let idle = self.retention.far_behind(meta).filter(|task| !self.outstanding.contains_key(task));
-        idle.for_each(|task| _ = self.retain_again_at.remove(&task));
+        self.retention.far_behind(meta).for_each(|task| _ = self.retain_again_at.remove(&task));
     }
 
     fn expiry_is_due(&self, task: Task, now: Millis) -> bool {

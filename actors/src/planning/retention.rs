@@ -8,7 +8,6 @@ use std::ops::ControlFlow;
 use quorla_ledger::{
     audit::{AuditHead, AuditRow},
     codec,
-    command::Command,
     event::EventPage,
     ids::{JobId, RequestId},
     ledger::{Records, Tables},
@@ -19,7 +18,6 @@ use quorla_ledger::{
     },
     memory::MemoryTables,
     record::{JobRecord, MetaRecord, Stored},
-    reply::Reply,
     step::StepList,
     tables::{self, Table},
     units::{Bytes, Millis},
@@ -27,15 +25,15 @@ use quorla_ledger::{
 
 use super::Task;
 
-/// Jobs in one command. One fewer than the ledger's limit, so that the reply shows whether that limit has stopped the removal.
-pub(super) const COMMAND_JOBS_MAX: usize = EXPIRED_JOBS_MAX - 1;
 /// Jobs that one round removes, in several commands at once: one at a time would be slower than jobs can end.
-pub(super) const ROUND_JOBS_MAX: usize = 16 * COMMAND_JOBS_MAX;
+pub(super) const ROUND_JOBS_MAX: usize = 16 * EXPIRED_JOBS_MAX;
+/// The same for requests.
+pub(super) const ROUND_REQUESTS_MAX: usize = 4 * EXPIRED_RECORDS_MAX;
 /// This many jobs beyond the limit end a pause of retention. Otherwise a busy cluster builds up a backlog whose removal slows
 /// down other requests.
 pub(super) const SURPLUS_JOBS_MAX: u64 = 10 * EXPIRED_JOBS_MAX as u64;
-/// The same for requests: four full commands. Eight commands were no faster in benchmarks.
-pub(super) const SURPLUS_REQUESTS_MAX: u64 = 4 * EXPIRED_RECORDS_MAX as u64;
+/// The same for requests: one full command.
+pub(super) const SURPLUS_REQUESTS_MAX: u64 = EXPIRED_RECORDS_MAX as u64;
 /// The same for limits in bytes: several hundred small jobs.
 pub(super) const SURPLUS_BYTES_MAX: Bytes = Bytes(256 << 10);
 
@@ -116,8 +114,8 @@ impl Retention {
         })
     }
 
-    /// The ended array to go on removing, oldest end first. It goes as a whole, and with it all its tasks; one whose items
-    /// another array reads stays until that one is gone.
+    /// The next ended array to remove, oldest end first. It is removed with all its tasks. If another array reads its items, it
+    /// stays until that array is removed.
     pub(super) fn array(&self, meta: &MetaRecord, history: &dyn History, now: Millis) -> Option<JobId> {
         let surplus = meta.ended_arrays > self.arrays_max
             || meta.ended_tasks > self.tasks_max
@@ -126,13 +124,10 @@ impl Retention {
         (surplus || at.after(self.jobs_age_max) < now).then_some(array)
     }
 
-    /// Requests to forget, oldest first. Their number is a multiple of [`EXPIRED_RECORDS_MAX`], unless no more are due;
-    /// [`catches_up`] relies on this.
+    /// Requests to forget, oldest first.
     pub(super) fn requests(&self, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<RequestId> {
         let mut surplus = self.surplus(meta).requests;
-        let counted = usize::try_from(surplus.min(SURPLUS_REQUESTS_MAX)).expect("a small bound");
-        let max = (counted / EXPIRED_RECORDS_MAX + 1) * EXPIRED_RECORDS_MAX;
-        select(history, Table::Requests, max, |key, _| {
+        select(history, Table::Requests, ROUND_REQUESTS_MAX, |key, _| {
             let request = tables::request_of(key)?;
             let is_due = surplus > 0 || Millis(request.time_ms()).after(DEDUP_WINDOW) < now;
             surplus = surplus.saturating_sub(1);
@@ -182,28 +177,6 @@ struct Surplus {
     event_bytes: Bytes,
 }
 
-/// Whether these commands name all that is due of their kind, so that retention can pause.
-///
-/// A busy cluster always has a few more jobs, requests and events to remove. Without a pause, retention would read the tables
-/// after every commit. Each read makes the leader write its collected changes, so it could never write them in large batches.
-/// Each round would also delete too few records for a range deletion, and leave a marker for each one.
-pub(super) const fn catches_up(commands: &[Command]) -> bool {
-    match commands.last() {
-        None => true,
-        Some(Command::ExpireJobs { jobs }) => jobs.len() < COMMAND_JOBS_MAX,
-        Some(Command::ExpireRequests { requests }) => requests.len() < EXPIRED_RECORDS_MAX,
-        Some(Command::ExpireEvents { pages }) => pages.len() < EXPIRED_RECORDS_MAX,
-        // Other kinds pause only after a scan finds nothing: an array may need several commands.
-        Some(_) => false,
-    }
-}
-
-/// Whether this reply to `ExpireJobs` shows that all its jobs are gone. Steps, keys and notifications also count toward the
-/// ledger's limit for one command, so a command that has reached it may have left some.
-pub(super) const fn removed_all_jobs(reply: Option<&Reply>) -> bool {
-    matches!(reply, Some(Reply::Expired { records }) if (*records as usize) < EXPIRED_JOBS_MAX)
-}
-
 /// Maps the oldest records of a table with `pick`. Stops at the first `None`, or after `max` records (at least 1).
 fn select<T>(
     history: &dyn History,
@@ -227,7 +200,7 @@ pub(super) fn deliveries(history: &dyn History, now: Millis) -> Vec<(Millis, [u8
     })
 }
 
-/// What removing an ended job takes off the ledger's count: its record as stored, and what it says of the rest.
+/// The bytes that removing an ended job frees in the ledger's count: its record, its other records, and its steps.
 fn kept_bytes(history: &dyn History, job: JobId) -> u64 {
     let Some(bytes) = history.read(&tables::ended(job)) else { return 0 };
     let record = codec::decode::<Stored<JobRecord>>(&bytes).map(|Stored::V1(record)| record);

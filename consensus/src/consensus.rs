@@ -224,7 +224,7 @@ impl Consensus {
     /// What could not be written or read; the log is kept.
     pub async fn snapshot(&self) -> Result<(), crate::StateError> {
         let snapshot = self.build_snapshot(Purpose::PurgeLog).await?;
-        self.state().shared().shelf.prepare(snapshot);
+        self.state().shared().snapshots.prepare(snapshot);
         // A raft that has stopped needs no snapshot.
         let _ = self.raft().trigger().snapshot().await;
         Ok(())

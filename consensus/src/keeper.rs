@@ -172,12 +172,12 @@ impl Keeper {
 
     /// A snapshot reads the whole state. At a fixed distance, each entry would cost more the larger the state is.
     fn log_bytes_between_snapshots(&self) -> u64 {
-        let newest = self.consensus.state().shared().shelf.newest();
+        let newest = self.consensus.state().shared().snapshots.newest();
         newest.map_or(0, |newest| newest.manifest().bytes()).max(self.tuning.snapshot_log_bytes)
     }
 
     fn is_to_replace(&self) -> bool {
-        let is_spoilt = self.consensus.state().shared().shelf.newest().is_some_and(|newest| newest.is_spoilt());
-        is_spoilt && self.begun.is_none_or(|begun| begun.elapsed() >= REPLACE_PAUSE)
+        let is_damaged = self.consensus.state().shared().snapshots.newest().is_some_and(|newest| newest.is_damaged());
+        is_damaged && self.begun.is_none_or(|begun| begun.elapsed() >= REPLACE_PAUSE)
     }
 }

@@ -32,7 +32,7 @@ mod newest_requests;
 mod owned_snapshot;
 mod rebuild;
 mod recent;
-mod shelf;
+mod snapshot_store;
 mod stored;
 mod view;
 mod walk;
@@ -42,8 +42,8 @@ pub(crate) use database::StateDb;
 pub use error::StateError;
 pub(crate) use install::place;
 pub(crate) use manifest::{FILE_NAME as MANIFEST, FileEntry, Manifest};
-pub use shelf::KeptSnapshot;
-pub(crate) use shelf::{Purpose, Shelf};
+pub use snapshot_store::KeptSnapshot;
+pub(crate) use snapshot_store::{Purpose, SnapshotStore};
 pub use view::{View, ViewError};
 
 /// Write buffers, and the block cache, of a state that no node runs.
@@ -70,7 +70,7 @@ pub struct StateStore {
 pub(crate) struct Shared {
     pub(crate) options: StateOptions,
     hot: Mutex<Hot>,
-    pub(crate) shelf: Shelf,
+    pub(crate) snapshots: SnapshotStore,
     applied: watch::Sender<u64>,
     newest: view::Newest,
     content_hash: content_hash::Hashing,
@@ -110,13 +110,13 @@ impl StateStore {
     pub(crate) fn open(options: StateOptions) -> Result<Self, StateError> {
         let database = database::open_current(&options)?;
         let hot = rebuild::rebuild(&options, Arc::new(database))?;
-        let shelf = Shelf::open(&options.directory.join("snapshots"))?;
-        shelf.drop_damaged_beyond(hot.applied);
+        let snapshots = SnapshotStore::open(&options.directory.join("snapshots"))?;
+        snapshots.drop_damaged_beyond(hot.applied);
         let applied = watch::Sender::new(hot.applied.map_or(0, |applied| applied.index));
         let shared = Shared {
             options,
             hot: Mutex::new(hot),
-            shelf,
+            snapshots,
             applied,
             newest: view::Newest::default(),
             content_hash: content_hash::Hashing::default(),
@@ -181,12 +181,12 @@ impl StateStore {
         (hot.applied.map_or(0, |applied| applied.index), hot.ledger.meta().chain)
     }
 
-    /// Builds a snapshot and puts it on the shelf. Blocks. A failure discards it and is no more than that (R22), unless
-    /// it found the state itself damaged.
+    /// Builds a snapshot and stores it. Blocks. A failure only discards the snapshot (R22), unless it shows that the state
+    /// itself is damaged.
     pub(crate) fn build_snapshot(&self, purpose: Purpose) -> Result<Arc<KeptSnapshot>, StateError> {
         let database = self.shared.database();
         let since = Instant::now();
-        let built = self.shared.shelf.build(&database, self.shared.options.group, purpose);
+        let built = self.shared.snapshots.build(&database, self.shared.options.group, purpose);
         metrics::snapshot_built(since.elapsed());
         if let Err(error @ StateError::Rocks { is_damage: true, .. }) = &built {
             drop(self.shared.fatal("take a snapshot of", error));
@@ -276,7 +276,7 @@ impl RaftStateMachine<TypeConfig> for StateStore {
     ) -> Result<Option<openraft::alias::SnapshotOf<TypeConfig, Arc<KeptSnapshot>>>, io::Error> {
         // A damaged snapshot is returned too: openraft would stop the node for an error, and applies nothing while this
         // call runs. Sending it fails until the keeper has built another one.
-        let newest = self.shared.shelf.newest();
+        let newest = self.shared.snapshots.newest();
         Ok(newest.map(|kept| Snapshot { meta: kept.meta().clone(), snapshot: kept }))
     }
 }
@@ -293,7 +293,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
         &mut self,
     ) -> Result<openraft::alias::SnapshotOf<TypeConfig, Arc<KeptSnapshot>>, io::Error> {
         // Our own task has just built this one. There, a failure costs only the snapshot; here, openraft would stop the node.
-        if let Some(kept) = self.state.shared.shelf.take_prepared() {
+        if let Some(kept) = self.state.shared.snapshots.take_prepared() {
             return Ok(Snapshot { meta: kept.meta().clone(), snapshot: kept });
         }
         let state = self.state.clone();
@@ -306,7 +306,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             Err(error) => {
                 let reason = chain(&error);
                 tracing::warn!(reason, "a snapshot failed, an older one is used if there is one");
-                self.state.shared.shelf.newest().ok_or_else(|| io::Error::other(reason))?
+                self.state.shared.snapshots.newest().ok_or_else(|| io::Error::other(reason))?
             }
         };
         Ok(Snapshot { meta: kept.meta().clone(), snapshot: kept })

@@ -164,7 +164,7 @@ impl Server {
         sink.finish().await
     }
 
-    /// One snapshot: receive, verify, shelve, install, answer.
+    /// One snapshot: receive, verify, sync, install, answer.
     pub(crate) async fn serve_snapshot(&self, from: [u8; 32], duplex: Duplex) -> Result<(), TransportError> {
         let Duplex { mut sink, mut source } = duplex;
         let Some(frame) = source.recv().await? else { return Ok(()) };

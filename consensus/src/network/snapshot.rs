@@ -1,7 +1,7 @@
 //! Snapshots between members: a head with the manifest, then the files in pieces, then an answer.
 //!
 //! The receiver hashes what arrives and what it wrote; a truncated or flipped snapshot is refused, and openraft
-//! fetches it again. It is shelved only after it was synced, and installed only after that (R3).
+//! fetches it again. It is installed only after it was synced (R3).
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -46,7 +46,7 @@ pub(crate) enum SnapshotError {
     #[error("use the snapshot's file {path}")]
     File { path: PathBuf, source: std::io::Error },
     #[error("send a snapshot: {path} is not what its manifest says")]
-    Spoilt { path: PathBuf },
+    Damaged { path: PathBuf },
     #[error("the receiver refused the snapshot: {0}")]
     Refused(String),
     #[error("run a blocking step of a snapshot")]
@@ -77,13 +77,13 @@ pub(super) async fn send(
     vote: Vote,
     snapshot: &Arc<KeptSnapshot>,
 ) -> Result<SnapshotResponse<TypeConfig>, SnapshotError> {
-    if snapshot.is_spoilt() {
-        return Err(SnapshotError::Spoilt { path: snapshot.path().to_path_buf() });
+    if snapshot.is_damaged() {
+        return Err(SnapshotError::Damaged { path: snapshot.path().to_path_buf() });
     }
     let sent = send_whole(links, peer, vote, snapshot).await;
-    if let Err(SnapshotError::Spoilt { path }) = &sent {
+    if let Err(SnapshotError::Damaged { path }) = &sent {
         tracing::error!(path = %path.display(), "a snapshot is damaged on this disk, another one is built");
-        snapshot.spoil();
+        snapshot.mark_damaged();
     }
     sent
 }
@@ -96,7 +96,7 @@ async fn send_whole(
 ) -> Result<SnapshotResponse<TypeConfig>, SnapshotError> {
     let kept = Arc::clone(snapshot);
     match tokio::task::spawn_blocking(move || kept.verify_blocks()).await? {
-        Err(error) if error.is_damage() => return Err(SnapshotError::Spoilt { path: snapshot.path().to_path_buf() }),
+        Err(error) if error.is_damage() => return Err(SnapshotError::Damaged { path: snapshot.path().to_path_buf() }),
         verified => verified?,
     }
     let Duplex { mut sink, mut source } = links.open(peer, Channel::SNAPSHOT).await?;
@@ -124,10 +124,10 @@ async fn send_file(
     entry: &FileEntry,
 ) -> Result<(), SnapshotError> {
     let path = &directory.join(&entry.name);
-    let spoilt = || SnapshotError::Spoilt { path: path.clone() };
+    let damaged = || SnapshotError::Damaged { path: path.clone() };
     let mut hasher = blake3::Hasher::new();
     let mut file = match File::open(path) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Err(spoilt()),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Err(damaged()),
         opened => Some(opened.map_err(file_error(path))?),
     };
     while let Some(open) = file.take() {
@@ -140,7 +140,7 @@ async fn send_file(
             file = Some(open);
         }
     }
-    if *hasher.finalize().as_bytes() == entry.hash { Ok(()) } else { Err(spoilt()) }
+    if *hasher.finalize().as_bytes() == entry.hash { Ok(()) } else { Err(damaged()) }
 }
 
 fn read_piece(mut file: File) -> std::io::Result<(File, Vec<u8>)> {
@@ -149,23 +149,23 @@ fn read_piece(mut file: File) -> std::io::Result<(File, Vec<u8>)> {
     Ok((file, piece))
 }
 
-/// Receives the files of `manifest`, verifies them, and shelves the snapshot. What fails is deleted.
+/// Receives the files of `manifest`, and verifies and syncs them. After a failure, they are deleted.
 pub(super) async fn receive(
     state: &Arc<Shared>,
     manifest: Manifest,
     pieces: &mut Pieces<'_>,
 ) -> Result<Arc<KeptSnapshot>, SnapshotError> {
-    let (number, unfinished) = state.shelf.begin();
+    let (number, unfinished) = state.snapshots.begin();
     let received = receive_files(&unfinished, &manifest, pieces).await;
     let state = Arc::clone(state);
     // Hashing, syncing and deleting take as long as the disk likes.
     let finishing = tokio::task::spawn_blocking(move || {
         let finished = received.and_then(|()| {
             manifest.verify(&unfinished)?;
-            Ok(state.shelf.finish(number, &unfinished, manifest)?)
+            Ok(state.snapshots.finish(number, &unfinished, manifest)?)
         });
         if finished.is_err() {
-            state.shelf.discard(&unfinished);
+            state.snapshots.discard(&unfinished);
         }
         finished
     });

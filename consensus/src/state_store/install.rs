@@ -1,4 +1,4 @@
-//! Puts a received snapshot in the place of the state, so that a crash at any step leaves the old or the new one (R3).
+//! Replaces the state with a received snapshot. A crash at any step leaves either the old or the new state (R3).
 //!
 //! Verify, link into a new generation, sync, switch `CURRENT_STATE`, open, rebuild the hot state, swap all as one.
 
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::database::{self, CurrentState};
 use super::rebuild::rebuild;
-use super::shelf::{remove, sync_files};
+use super::snapshot_store::{remove, sync_files};
 use super::{KeptSnapshot, Manifest, Shared, StateError};
 use crate::metrics;
 use crate::types::SnapshotMeta;
@@ -44,7 +44,7 @@ pub(super) fn install(shared: &Shared, meta: &SnapshotMeta, snapshot: Arc<KeptSn
     let index = hot.applied.map_or(0, |applied| applied.index);
     let former = std::mem::replace(&mut *shared.hot(), hot);
     former.database.doom();
-    shared.shelf.put(&snapshot);
+    shared.snapshots.put(&snapshot);
     shared.tell_installed(index);
     metrics::snapshot_installed(since.elapsed());
     step("install.done").map_err(at("install"))
@@ -55,7 +55,7 @@ pub(crate) fn place(copy: &Path, manifest: &Manifest, directory: &Path) -> Resul
     link_files(copy, manifest, &database::generation_path(directory, 1))
 }
 
-/// Table files never change and are linked; the rest is copied, because RocksDB goes on writing it. All is durable then.
+/// Table files never change and are linked; the rest is copied, because RocksDB keeps writing to it. Syncs all files.
 fn link_files(snapshot: &Path, manifest: &Manifest, generation: &Path) -> Result<(), StateError> {
     remove(generation).map_err(StateError::io("delete", generation))?;
     fs::create_dir_all(generation).map_err(StateError::io("create", generation))?;
@@ -67,7 +67,7 @@ fn link_files(snapshot: &Path, manifest: &Manifest, generation: &Path) -> Result
     sync_files(generation)
 }
 
-/// On another file system a copy has to do.
+/// Copies the file if it is on another file system.
 fn link(from: &Path, to: &Path) -> io::Result<()> {
     match fs::hard_link(from, to) {
         Err(error) if error.kind() == io::ErrorKind::CrossesDevices => fs::copy(from, to).map(|_| ()),

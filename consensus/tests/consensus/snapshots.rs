@@ -47,8 +47,8 @@ async fn leave_one_behind(cluster: &mut Cluster) -> usize {
 
 async fn wait_for_snapshot(cluster: &Cluster, position: usize) {
     let mut status = cluster.node(position).consensus.status();
-    let shelved = status.wait_for(|status| status.snapshot_index.is_some());
-    tokio::time::timeout(PATIENCE, shelved).await.expect("a snapshot was installed").unwrap();
+    let stored = status.wait_for(|status| status.snapshot_index.is_some());
+    tokio::time::timeout(PATIENCE, stored).await.expect("a snapshot was installed").unwrap();
 }
 
 /// R5: what is in memory is what the tables say.

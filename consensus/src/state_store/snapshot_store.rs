@@ -1,7 +1,7 @@
-//! The finished snapshots of a group: at most two, the newest is the one that is sent.
+//! Stores the finished snapshots of a group: at most two, of which the newest is sent to followers.
 //!
-//! A snapshot is used through a shared handle. Unless it is on the shelf its directory goes with the last handle: one that
-//! is being sent stays whole, and one that was received and is not wanted leaves nothing.
+//! Snapshots are used through shared handles. If a snapshot is not in the store, its directory is deleted with the last handle. So
+//! an old snapshot stays complete while it is being sent, and a received one that is never installed leaves no files.
 
 use std::fs;
 use std::io;
@@ -17,7 +17,7 @@ use crate::keys::GroupId;
 use crate::sealed;
 use crate::types::{LogId, SnapshotMeta};
 
-/// The newest one, and the one before it, which may still be on its way to a follower.
+/// The newest one, and the one before it, which a follower may still be receiving.
 const SNAPSHOTS_MAX: usize = 2;
 const FINISHED: &str = "snapshot-";
 const UNFINISHED: &str = "unfinished-";
@@ -39,8 +39,8 @@ pub(crate) enum Purpose {
 pub struct KeptSnapshot {
     path: PathBuf,
     manifest: Manifest,
-    shelved: AtomicBool,
-    spoilt: AtomicBool,
+    is_stored: AtomicBool,
+    is_damaged: AtomicBool,
     /// Held while its blocks are checked, so that several followers and repeated tries cost one check.
     is_verified: Mutex<bool>,
 }
@@ -74,24 +74,24 @@ impl KeptSnapshot {
         Ok(())
     }
 
-    /// Its files are no longer what the manifest says: nobody can use it.
-    pub(crate) fn spoil(&self) {
-        self.spoilt.store(true, Ordering::Release);
+    /// Notes that its files no longer match the manifest, so that it is not sent again.
+    pub(crate) fn mark_damaged(&self) {
+        self.is_damaged.store(true, Ordering::Release);
     }
 
-    pub(crate) fn is_spoilt(&self) -> bool {
-        self.spoilt.load(Ordering::Acquire)
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.is_damaged.load(Ordering::Acquire)
     }
 
-    /// Off the shelf its directory goes with the last handle.
-    fn set_shelved(&self, shelved: bool) {
-        self.shelved.store(shelved, Ordering::Release);
+    /// If it is not stored, its directory is deleted with the last handle.
+    fn set_stored(&self, is_stored: bool) {
+        self.is_stored.store(is_stored, Ordering::Release);
     }
 }
 
 impl Drop for KeptSnapshot {
     fn drop(&mut self) {
-        if !self.shelved.load(Ordering::Acquire)
+        if !self.is_stored.load(Ordering::Acquire)
             && let Err(error) = fs::remove_dir_all(&self.path)
         {
             tracing::warn!(%error, path = %self.path.display(), "a former snapshot stays until the next start");
@@ -99,14 +99,14 @@ impl Drop for KeptSnapshot {
     }
 }
 
-/// Where finished snapshots stand.
-pub(crate) struct Shelf {
+/// The directory with the snapshots of one group.
+pub(crate) struct SnapshotStore {
     directory: PathBuf,
-    shelved: Mutex<Shelved>,
+    contents: Mutex<Contents>,
 }
 
 #[derive(Default)]
-struct Shelved {
+struct Contents {
     /// Oldest state first.
     kept: Vec<Arc<KeptSnapshot>>,
     /// Built for openraft and not yet handed over.
@@ -114,90 +114,90 @@ struct Shelved {
     next_number: u64,
 }
 
-impl Shelved {
+impl Contents {
     fn put(&mut self, snapshot: Arc<KeptSnapshot>) {
         if self.kept.iter().any(|kept| kept.path == snapshot.path) {
             return;
         }
-        snapshot.set_shelved(true);
+        snapshot.set_stored(true);
         self.kept.push(snapshot);
-        // What one contains decides which is newer, not when it was made or received.
+        // The last log id decides which snapshot is newer, not the time when it was built or received.
         self.kept.sort_by_key(|kept| kept.meta().last_log_id);
         while self.kept.len() > SNAPSHOTS_MAX {
-            self.kept.remove(0).set_shelved(false);
+            self.kept.remove(0).set_stored(false);
         }
     }
 }
 
-impl Shelf {
+impl SnapshotStore {
     /// Finds the finished snapshots and deletes everything else. A snapshot that is temporarily unreadable stays.
     pub(crate) fn open(directory: &Path) -> Result<Self, StateError> {
         fs::create_dir_all(directory).map_err(StateError::io("create", directory))?;
-        let mut shelved = Shelved { kept: Vec::new(), prepared: None, next_number: 1 };
+        let mut contents = Contents { kept: Vec::new(), prepared: None, next_number: 1 };
         for file in fs::read_dir(directory).map_err(StateError::io("list", directory))? {
             let path = file.map_err(StateError::io("list", directory))?.path();
             let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
             let number = name.strip_prefix(FINISHED).and_then(|number| number.parse::<u64>().ok());
-            shelved.next_number = shelved.next_number.max(number.map_or(1, |number| number + 1));
+            contents.next_number = contents.next_number.max(number.map_or(1, |number| number + 1));
             match (number, Manifest::read(&path)) {
-                (Some(_), Ok(Some(manifest))) => shelved.put(kept(path, manifest)),
+                (Some(_), Ok(Some(manifest))) => contents.put(kept(path, manifest)),
                 (Some(_), Err(error)) if !error.is_damage() => {
                     tracing::warn!(%error, "a snapshot can't be read and is not used");
                 }
                 _ => fs::remove_dir_all(&path).map_err(StateError::io("delete", &path))?,
             }
         }
-        Ok(Self { directory: directory.to_path_buf(), shelved: Mutex::new(shelved) })
+        Ok(Self { directory: directory.to_path_buf(), contents: Mutex::new(contents) })
     }
 
     /// Deletes damaged snapshots that are newer than the state: they were received, and the node stopped before it
     /// installed them. openraft installs such a snapshot when it starts, and would fail. The leader sends another one.
     pub(crate) fn drop_damaged_beyond(&self, applied: Option<LogId>) {
-        self.shelved().kept.retain(|snapshot| {
+        self.contents().kept.retain(|snapshot| {
             let is_contained = snapshot.meta().last_log_id <= applied;
             let verified = if is_contained { Ok(()) } else { snapshot.manifest().verify(snapshot.path()) };
             let damage = verified.err().filter(StateError::is_damage);
             if let Some(error) = &damage {
                 tracing::warn!(%error, "a snapshot that was never installed is damaged and deleted");
-                snapshot.set_shelved(false);
+                snapshot.set_stored(false);
             }
             damage.is_none()
         });
     }
 
-    fn shelved(&self) -> MutexGuard<'_, Shelved> {
-        self.shelved.lock().unwrap_or_else(PoisonError::into_inner)
+    fn contents(&self) -> MutexGuard<'_, Contents> {
+        self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn newest(&self) -> Option<Arc<KeptSnapshot>> {
-        self.shelved().kept.last().cloned()
+        self.contents().kept.last().cloned()
     }
 
     /// Keeps the newest snapshot for openraft's next request to build one.
     pub(crate) fn prepare(&self, snapshot: Arc<KeptSnapshot>) {
-        self.shelved().prepared = Some(snapshot);
+        self.contents().prepared = Some(snapshot);
     }
 
     pub(crate) fn take_prepared(&self) -> Option<Arc<KeptSnapshot>> {
-        self.shelved().prepared.take()
+        self.contents().prepared.take()
     }
 
-    /// A directory for a snapshot that is being made; `finish` or `discard` it.
+    /// Reserves a number and a directory for a new snapshot. Call `finish` or `discard` afterwards.
     pub(crate) fn begin(&self) -> (u64, PathBuf) {
-        let mut shelved = self.shelved();
-        let number = shelved.next_number;
-        shelved.next_number += 1;
+        let mut contents = self.contents();
+        let number = contents.next_number;
+        contents.next_number += 1;
         (number, self.directory.join(format!("{UNFINISHED}{number}")))
     }
 
-    /// Removes what was begun and failed. Blocks.
+    /// Deletes an unfinished snapshot after a failure. Blocks.
     pub(crate) fn discard(&self, unfinished: &Path) {
         if let Err(error) = remove(unfinished) {
             tracing::warn!(%error, path = %unfinished.display(), "a failed snapshot stays until the next start");
         }
     }
 
-    /// Makes a begun snapshot durable and gives it its name. Its files are synced here. Blocks.
+    /// Writes the manifest, syncs all files, and renames the directory to its final name. Blocks.
     pub(crate) fn finish(
         &self,
         number: u64,
@@ -212,12 +212,12 @@ impl Shelf {
         Ok(kept(path, manifest))
     }
 
-    /// Puts a finished snapshot on the shelf and lets the oldest go.
+    /// Adds a finished snapshot. If the store is full, this removes the oldest one.
     pub(crate) fn put(&self, snapshot: &Arc<KeptSnapshot>) {
-        self.shelved().put(Arc::clone(snapshot));
+        self.contents().put(Arc::clone(snapshot));
     }
 
-    /// Takes a checkpoint of the database, reads it back, and shelves it. Blocks.
+    /// Takes a checkpoint of the database, reads it back, and adds it to the store. Blocks.
     pub(crate) fn build(
         &self,
         database: &StateDb,
@@ -225,7 +225,7 @@ impl Shelf {
         purpose: Purpose,
     ) -> Result<Arc<KeptSnapshot>, StateError> {
         // After damage, only reading all records shows whether the state has it, too.
-        let former = self.newest().filter(|former| purpose == Purpose::PurgeLog && !former.is_spoilt());
+        let former = self.newest().filter(|former| purpose == Purpose::PurgeLog && !former.is_damaged());
         let (number, unfinished) = self.begin();
         let built = self.checkpoint(database, &unfinished).and_then(|()| {
             let manifest = Manifest::of_checkpoint(&unfinished, group, former.as_deref().map(KeptSnapshot::manifest))?;
@@ -267,8 +267,8 @@ fn kept(path: PathBuf, manifest: Manifest) -> Arc<KeptSnapshot> {
     Arc::new(KeptSnapshot {
         path,
         manifest,
-        shelved: AtomicBool::new(false),
-        spoilt: AtomicBool::new(false),
+        is_stored: AtomicBool::new(false),
+        is_damaged: AtomicBool::new(false),
         is_verified: Mutex::new(false),
     })
 }
@@ -281,7 +281,7 @@ pub(super) fn remove(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Syncs every file of a directory, then its names.
+/// Syncs every file of a directory, then the directory itself.
 pub(crate) fn sync_files(directory: &Path) -> Result<(), StateError> {
     for file in fs::read_dir(directory).map_err(StateError::io("list", directory))? {
         let path = file.map_err(StateError::io("list", directory))?.path();
@@ -297,39 +297,39 @@ mod tests {
     use crate::state_store::ContentHash;
     use crate::types::{LeaderId, StoredMembership};
 
-    fn finished(shelf: &Shelf, index: u64) -> Arc<KeptSnapshot> {
-        let (number, unfinished) = shelf.begin();
+    fn finished(store: &SnapshotStore, index: u64) -> Arc<KeptSnapshot> {
+        let (number, unfinished) = store.begin();
         fs::create_dir_all(&unfinished).unwrap();
         let last_log_id = Some(LogId { leader_id: LeaderId { term: 1, node_id: 1 }, index });
         let meta = SnapshotMeta { last_log_id, last_membership: StoredMembership::default() };
         let content = ContentHash { index, hash: [0; 32], records: 0 };
-        shelf.finish(number, &unfinished, Manifest { version: 1, group: 0, meta, content, files: Vec::new() }).unwrap()
+        store.finish(number, &unfinished, Manifest { version: 1, group: 0, meta, content, files: Vec::new() }).unwrap()
     }
 
-    fn newest_index(shelf: &Shelf) -> Option<u64> {
-        shelf.newest().and_then(|newest| newest.meta().last_log_id).map(|last| last.index)
+    fn newest_index(store: &SnapshotStore) -> Option<u64> {
+        store.newest().and_then(|newest| newest.meta().last_log_id).map(|last| last.index)
     }
 
     #[test]
-    fn a_snapshot_that_nobody_shelved_leaves_nothing() {
+    fn a_snapshot_that_was_never_stored_leaves_no_files() {
         let directory = tempfile::tempdir().unwrap();
-        let shelf = Shelf::open(directory.path()).unwrap();
-        shelf.put(&finished(&shelf, 5));
-        let received = finished(&shelf, 9);
+        let store = SnapshotStore::open(directory.path()).unwrap();
+        store.put(&finished(&store, 5));
+        let received = finished(&store, 9);
         assert!(received.path().exists());
         let path = received.path().to_path_buf();
         drop(received);
         assert!(!path.exists());
-        assert_eq!(newest_index(&Shelf::open(directory.path()).unwrap()), Some(5));
+        assert_eq!(newest_index(&SnapshotStore::open(directory.path()).unwrap()), Some(5));
     }
 
     #[test]
-    fn the_newest_state_is_the_newest_snapshot_whenever_it_came() {
+    fn the_newest_snapshot_has_the_highest_index_in_any_order_of_arrival() {
         let directory = tempfile::tempdir().unwrap();
-        let shelf = Shelf::open(directory.path()).unwrap();
-        [8, 5].into_iter().for_each(|index| shelf.put(&finished(&shelf, index)));
-        assert_eq!(newest_index(&shelf), Some(8));
-        drop(shelf);
-        assert_eq!(newest_index(&Shelf::open(directory.path()).unwrap()), Some(8));
+        let store = SnapshotStore::open(directory.path()).unwrap();
+        [8, 5].into_iter().for_each(|index| store.put(&finished(&store, index)));
+        assert_eq!(newest_index(&store), Some(8));
+        drop(store);
+        assert_eq!(newest_index(&SnapshotStore::open(directory.path()).unwrap()), Some(8));
     }
 }

@@ -1,26 +1,28 @@
-//! Trust over time: certificates renew by themselves, roots take each other's place, revoked keys stay out.
+//! Keeps a running node's trust current: renews its certificate, rotates the root CA, and refuses revoked keys and tokens.
+//!
+//! The ledger stores each root's private key encrypted with a *wrapping key*, which voters keep outside of the ledger. The
+//! *active* root signs new certificates. During a rotation, a *staged* or a *retiring* root is trusted as well.
 //!
 //! ```text
-//! signer    certificates for nodes and clients, by any member of the ledger that has the root's wrapping key
-//! channel   what nodes ask each other about it: one question and one answer on a stream
-//! follow    what the ledger says of roots and revoked keys -> this node's endpoint and its files
-//! custody   wrapping keys of who votes: asked of other members where one is missing, forgotten with their root
-//! clients   whose certificate is renewed without anybody being asked, and who may come through another node (pure)
-//! renewal   when a certificate is to be renewed (pure), and this node's own
-//! rotation  the next step of a rotation (pure), and the leader that takes it
-//! tokens    who enters with one, and until when clients may stay
-//! jobs      the tokens of the jobs that run on this node
-//! secrets   encrypts and decrypts secrets, with keys derived from the wrapping keys
+//! signer         issues certificates, on any node that has the active root's wrapping key
+//! channel        requests between nodes about certificates, wrapping keys and secrets
+//! follow         applies the ledger's roots and revoked keys to this node's endpoint and files
+//! wrapping_keys  fetches the wrapping keys that a voter lacks, and deletes those of removed roots
+//! clients        checks client certificates for renewals and for relayed requests (pure)
+//! renewal        when a certificate is due (pure), and the renewal of this node's certificate
+//! rotation       the next step of a root rotation (pure), and the loop in which the leader takes it
+//! tokens         authenticates clients by token, and decides when their access ends
+//! jobs           the tokens of the jobs that run on this node
+//! secrets        encrypts and decrypts secrets, with keys derived from the wrapping keys
 //! ```
 //!
-//! Every part is level-triggered: it looks at the ledger as it is, so a missed doorbell, a restart or another leader costs a
-//! pause. What is on disk is replaced by renaming, what is in memory with the next handshake; no connection is dropped but
-//! those of revoked keys and tokens. Who may have a certificate that it has none of yet is decided by whoever calls
-//! [`Trust::sign`].
+//! Every part is level-triggered: it reads the current ledger, so a missed notification, a restart or a new leader only causes
+//! a delay. Files are replaced by renaming. New certificates and roots apply from the next handshake; only connections of
+//! revoked keys and tokens are closed. [`Trust::sign`] does not check that the subject is entitled to a certificate: its caller
+//! must do that.
 
 mod channel;
 mod clients;
-mod custody;
 mod error;
 mod follow;
 mod jobs;
@@ -29,6 +31,7 @@ mod rotation;
 mod secrets;
 mod signer;
 mod tokens;
+mod wrapping_keys;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,7 +51,7 @@ pub use clients::{passed_on, renewable};
 pub use error::TrustError;
 pub use jobs::JobTokens;
 pub use renewal::Due;
-pub use rotation::{Seen, Waiting};
+pub use rotation::{Blocker, NodeProgress};
 pub use secrets::{SealedSecret, SecretError, SecretStore};
 pub use signer::{Signed, Subject};
 
@@ -58,21 +61,21 @@ pub(crate) use {
     tokens::{holder, valid},
 };
 
-/// What it stands on.
+/// The parts of the node that [`Trust`] uses.
 pub struct TrustParts {
-    /// Whose certificate and trusted roots are replaced.
+    /// The endpoint whose certificate and trusted roots are kept current.
     pub endpoint: Endpoint,
-    /// How other nodes are asked.
+    /// Carries requests to other nodes.
     pub transport: QuicTransport,
     /// The ledger.
     pub ledger: Source,
-    /// Where certificate, key and trusted roots of this node lie.
+    /// The files with this node's certificate, key and trusted roots.
     pub files: KeyFiles,
-    /// How long the certificates are valid that it issues.
+    /// The lifetime of the certificates that this node issues.
     pub certificate_life: Duration,
-    /// Where somebody reads that a renewal fails.
+    /// Shows operators a warning while the renewal fails.
     pub readiness: Readiness,
-    /// What the programs of jobs enter with.
+    /// The tokens of the jobs that run on this node.
     pub jobs: JobTokens,
 }
 
@@ -87,17 +90,17 @@ struct Shared {
     key: KeyId,
     cluster: ClusterId,
     custody: Custody,
-    /// What the ledger says, as last looked at.
+    /// The ledger's trust state when it was last read.
     seen: watch::Sender<Arc<LedgerTrust>>,
-    /// Rings when a wrapping key was looked for and is not here.
+    /// Notified when a wrapping key was needed and is missing, so that it is fetched.
     missed: Notify,
-    /// One change of the files and of what the endpoint shows at a time.
+    /// Held while the credentials change, so that the files and the endpoint get changes in the same order.
     turn: tokio::sync::Mutex<()>,
     failures: std::sync::Mutex<tokens::Failures>,
 }
 
 impl Trust {
-    /// Over a running consensus; does nothing by itself before [`Trust::keep`].
+    /// Creates it. Nothing is renewed or updated until [`Trust::keep`] runs.
     pub fn new(parts: TrustParts) -> Self {
         let own = parts.endpoint.own();
         let (key, cluster) = (own.key, own.cluster);
@@ -108,7 +111,7 @@ impl Trust {
         Self { shared: Arc::new(shared) }
     }
 
-    /// Keeps all of it up to date. Never returns.
+    /// Runs all background work of this module. Never returns.
     pub async fn keep(self) {
         let cleanup = async {
             self.forget_former_roots().await;
@@ -117,22 +120,22 @@ impl Trust {
         // `select!`, not `join!`: if one loop returns, so does this task, and its supervisor notices.
         tokio::select! {
             biased;
-            () = self.look() => {}
-            () = self.refuse() => {}
+            () = self.watch_ledger() => {}
+            () = self.refuse_revoked_keys() => {}
             () = self.keep_wrapping_keys() => {}
             () = cleanup => {}
-            () = self.follow() => {}
+            () = self.follow_roots() => {}
             () = self.renew() => {}
             () = self.rotate() => {}
         }
     }
 
-    /// How long the certificates are valid that this node issues.
+    /// The lifetime of the certificates that this node issues.
     pub fn certificate_life(&self) -> Duration {
         self.shared.parts.certificate_life
     }
 
-    /// What the ledger says now.
+    /// The roots, revoked keys and tokens in this node's view of the ledger, which may be stale.
     pub fn ledger(&self) -> Arc<LedgerTrust> {
         self.source().inspect(|ledger| Arc::clone(ledger.trust()))
     }
@@ -145,15 +148,15 @@ impl Trust {
         &self.shared.parts.endpoint
     }
 
-    /// Afterwards, what the ledger says here is no older than this call: a replica that replays its log, or begins anew, shows
-    /// the past.
+    /// Waits until this node's view of the ledger has everything that was committed before this call. Without that, a
+    /// replica that replays its log, or started empty, shows old state.
     async fn confirm(&self) -> Result<(), TrustError> {
         Ok(self.source().confirm().await?)
     }
 
-    /// The others that may keep wrapping keys, and so can sign.
-    fn other_keepers(&self) -> Vec<Peer> {
-        keepers(&self.source().status().borrow(), &self.shared.key)
+    /// The other nodes that may have wrapping keys, and so may be able to sign. Voters come first.
+    fn other_key_holders(&self) -> Vec<Peer> {
+        key_holders(&self.source().status().borrow(), &self.shared.key)
     }
 
     /// Whether the node with this key votes.
@@ -161,12 +164,13 @@ impl Trust {
         votes(&self.source().status().borrow(), key)
     }
 
-    /// Whether the node with this key holds the ledger as well.
+    /// Whether the node with this key holds the ledger, as a voter or a learner.
     fn is_member(&self, key: &KeyId) -> bool {
         self.source().is_member(key)
     }
 
-    /// Changes what this node shows or trusts: on disk first, so that a restart knows it, then for the next handshakes.
+    /// Changes this node's certificate or trusted roots. The file is written first, so that a restart keeps the change;
+    /// then the endpoint uses it for new handshakes.
     async fn change_credentials(
         &self,
         change: impl FnOnce(&mut Credentials) -> Changed,
@@ -191,8 +195,8 @@ fn votes(status: &Status, key: &KeyId) -> bool {
     status.voters.iter().any(|peer| peer.node_key == key.0)
 }
 
-/// Whoever votes keeps wrapping keys, and whoever did has them still: the last one that has a key may have given its vote away.
-fn keepers(status: &Status, own: &KeyId) -> Vec<Peer> {
+/// Includes learners: a former voter keeps its wrapping keys, and may be the only node that still has one of them.
+fn key_holders(status: &Status, own: &KeyId) -> Vec<Peer> {
     status.members().filter(|peer| peer.node_key != own.0).cloned().collect()
 }
 
@@ -212,13 +216,13 @@ async fn blocking<T: Send + 'static>(
 
 #[cfg(test)]
 mod tests {
-    use super::{KeyId, Peer, Status, keepers};
+    use super::{KeyId, Peer, Status, key_holders};
 
     #[test]
-    fn who_votes_no_more_is_asked_after_the_voters() {
+    fn learners_are_asked_after_the_voters() {
         let peer = |node: u8| Peer { raft_id: node.into(), node_key: [node; 32], address: String::new() };
         let status = Status { voters: vec![peer(1), peer(2)], learners: vec![peer(3)], ..Status::default() };
-        let asked: Vec<u8> = keepers(&status, &KeyId([2; 32])).iter().map(|peer| peer.node_key[0]).collect();
+        let asked: Vec<u8> = key_holders(&status, &KeyId([2; 32])).iter().map(|peer| peer.node_key[0]).collect();
         assert_eq!(asked, [1, 3]);
     }
 }

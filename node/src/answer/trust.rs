@@ -28,7 +28,7 @@ use crate::{
     endpoint::Shown,
     front::Caller,
     identity::{KeyId, PeerCertificate, Role, subject_of},
-    trust::{Due, Seen, Signed, Subject, TrustError, renewable},
+    trust::{Due, NodeProgress, Signed, Subject, TrustError, renewable},
 };
 
 /// Of a certificate's life, so long a client waits before it asks again whom to trust, within these bounds.
@@ -175,7 +175,7 @@ impl Dispatch {
         let trust = self.trust.ledger();
         let waits: BTreeMap<String, String> =
             self.trust.waiting(&nodes).into_iter().map(|waiting| (waiting.name, waiting.why)).collect();
-        let show = |seen: &Seen| show_certificate(seen, waits.get(&seen.name));
+        let show = |seen: &NodeProgress| show_certificate(seen, waits.get(&seen.name));
         Reply::Authority(Box::new(AuthorityView {
             roots: trust.roots().iter().map(show_root).collect(),
             nodes: nodes.iter().map(show).collect(),
@@ -216,7 +216,7 @@ fn show_root(root: &ledger::Root) -> RootView {
     }
 }
 
-fn show_certificate(seen: &Seen, waits: Option<&String>) -> NodeCertificate {
+fn show_certificate(seen: &NodeProgress, waits: Option<&String>) -> NodeCertificate {
     let certificate = seen.certificate();
     NodeCertificate {
         node: seen.name.clone(),

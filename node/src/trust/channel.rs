@@ -1,8 +1,8 @@
-//! What nodes ask each other about trust, over a channel of its own: one question and one answer on a stream.
+//! Requests between nodes about certificates, wrapping keys and secrets. Each stream carries one question and one answer.
 //!
-//! Who asks is known by its key. A wrapping key goes to voters only (R26); a node that the ledger knows may have its own
-//! certificate renewed, as it is, whatever it shows: a certificate alone may be forged by who had the key of a former root. For
-//! others only members of the ledger may ask.
+//! The asking node is identified by its key. Only voters get a wrapping key (R26). A node that holds the ledger may ask for any
+//! certificate. Any other node may only renew its own, with the same key, role and name, and only if the ledger lists that
+//! node. A valid certificate alone is not enough, because an attacker with the key of a former root can forge one.
 
 use std::time::Duration;
 
@@ -17,29 +17,29 @@ use super::secrets::{SecretAnswer, SecretError, SecretQuestion};
 use super::{Signed, Subject, Trust, TrustError};
 use crate::identity::{KeyId, PeerCertificate, Role, WrappingKey, root_id, subject_of};
 
-/// A node that is there answers within this.
+/// How long to wait for an answer.
 const ANSWER_MAX: Duration = Duration::from_secs(3);
 
-/// The question. Append-only.
+/// A request. Sent between nodes, so append-only.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Question {
     /// Sign a certificate.
     Sign {
         #[serde(with = "serde_bytes")]
         spki: Vec<u8>,
-        /// A client's, and not a node's.
+        /// Whether the certificate is for a client; otherwise it is for a node.
         is_client: bool,
         name: String,
     },
-    /// Give me a root's wrapping key.
+    /// Send this root's wrapping key.
     WrappingKey(RootId),
-    /// How far are you with the roots?
-    Show,
+    /// Report which roots the node trusts and uses.
+    RootStatus,
     /// Encrypt or decrypt secrets.
     Secret(SecretQuestion),
 }
 
-/// The answer. Append-only.
+/// A response. Sent between nodes, so append-only.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 enum Answer {
     Signed {
@@ -47,22 +47,22 @@ enum Answer {
         roots: Vec<Vec<u8>>,
     },
     WrappingKey([u8; 32]),
-    Shown(Shown),
-    /// It may not be had, for this reason.
+    RootStatus(RootStatus),
+    /// The request is not allowed, for this reason.
     Denied(String),
-    /// Not by me, or not now, for this reason.
+    /// The request failed for this reason. It may succeed later, or on another node.
     Failed(String),
     Secret(Result<SecretAnswer, SecretError>),
 }
 
-/// How far a node is with the roots.
+/// Which roots a node trusts and uses. A rotation waits until this is right on all nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Shown {
-    /// Those that it trusts.
+pub(super) struct RootStatus {
+    /// The roots that it trusts.
     pub(super) trusts: Vec<RootId>,
-    /// Those whose wrapping key it keeps.
+    /// The roots whose wrapping key it has.
     pub(super) keeps: Vec<RootId>,
-    /// The one that signed its certificate.
+    /// The root that signed its certificate. `None` if it does not trust that root.
     pub(super) certified_by: Option<RootId>,
     /// End of that certificate's validity, seconds since the Unix epoch.
     pub(super) not_after_s: i64,
@@ -87,9 +87,9 @@ impl Trust {
         }
     }
 
-    pub(super) async fn ask_how_far(&self, peer: &Peer) -> Result<Shown, TrustError> {
-        match self.ask(peer, Question::Show).await? {
-            Answer::Shown(shown) => Ok(shown),
+    pub(super) async fn ask_root_status(&self, peer: &Peer) -> Result<RootStatus, TrustError> {
+        match self.ask(peer, Question::RootStatus).await? {
+            Answer::RootStatus(reported) => Ok(reported),
             other => Err(other.into_error()),
         }
     }
@@ -130,7 +130,7 @@ impl Trust {
                 self.answer_sign(from, Subject { spki, role, name }).await
             }
             Question::WrappingKey(root) => self.answer_wrapping_key(from, root).await,
-            Question::Show => Ok(Answer::Shown(self.how_far().await)),
+            Question::RootStatus => Ok(Answer::RootStatus(self.root_status().await)),
             Question::Secret(question) => Ok(Answer::Secret(self.answer_secret(from.key, &question).await)),
         };
         let answer = answer.unwrap_or_else(|error| match error {
@@ -145,16 +145,16 @@ impl Trust {
     }
 
     async fn answer_sign(&self, from: &PeerCertificate, subject: Subject) -> Result<Answer, TrustError> {
-        // Here may not be known yet who has joined, or left.
+        // A stale replica might not know that the asking node has joined, or was removed.
         self.confirm().await?;
         let is_known = self.source().inspect(|ledger| ledger.node_by_key(&NodeKey(from.key.0)).is_some());
-        let standing = match self.is_member(&from.key) {
-            true => Standing::Member,
-            false if is_known => Standing::Worker,
-            false => Standing::Unknown,
+        let registration = match self.is_member(&from.key) {
+            true => Registration::Member,
+            false if is_known => Registration::Worker,
+            false => Registration::Unknown,
         };
-        if !may_ask(from, &subject, standing) {
-            let denied = format!("the node {} may not ask for a certificate of {}", from.name, subject.name);
+        if !may_ask(from, &subject, registration) {
+            let denied = format!("the node {} may not request a certificate for {}", from.name, subject.name);
             return Err(TrustError::Denied(denied));
         }
         let Signed { chain, roots } = self.sign_here(&subject).await?;
@@ -165,27 +165,27 @@ impl Trust {
 
     async fn answer_wrapping_key(&self, from: &PeerCertificate, root: RootId) -> Result<Answer, TrustError> {
         if !self.votes(&from.key) {
-            let denied = format!("the node {} does not vote, so it keeps no wrapping key", from.name);
+            let denied = format!("the node {} is not a voter, and only voters get wrapping keys", from.name);
             return Err(TrustError::Denied(denied));
         }
         let ledger = self.ledger();
         let (wrapping, _) =
-            self.kept(&ledger.root(root).ok_or(TrustError::NotKept)?.root).await.ok_or(TrustError::NotKept)?;
+            self.unwrap_root(&ledger.root(root).ok_or(TrustError::NotKept)?.root).await.ok_or(TrustError::NotKept)?;
         tracing::info!(to = %from.name, root = %KeyId(root.0), "a wrapping key is passed on to a voter");
         Ok(Answer::WrappingKey(*wrapping.bytes()))
     }
 
-    /// How far this node is.
-    pub(super) async fn how_far(&self) -> Shown {
+    /// Which roots this node trusts and uses.
+    pub(super) async fn root_status(&self) -> RootStatus {
         let credentials = self.endpoint().credentials();
         let signed = |ca: &&CertificateDer<'_>| subject_of(ca).is_ok_and(|subject| subject == credentials.own.issuer);
         let mut keeps = Vec::new();
         for root in self.ledger().roots() {
-            if self.kept(&root.root).await.is_some() {
+            if self.unwrap_root(&root.root).await.is_some() {
                 keeps.push(root.root.id);
             }
         }
-        Shown {
+        RootStatus {
             trusts: credentials.ca.iter().map(|ca| root_id(ca)).collect(),
             keeps,
             certified_by: credentials.ca.iter().find(signed).map(|ca| root_id(ca)),
@@ -194,24 +194,24 @@ impl Trust {
     }
 }
 
-/// What a node is to the ledger.
+/// What the ledger knows about the asking node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Standing {
+enum Registration {
     /// It holds the ledger.
     Member,
-    /// It is in the ledger.
+    /// It is registered, but does not hold the ledger.
     Worker,
-    /// It has not registered yet, has left, or never was.
+    /// It is not registered: not yet, or no longer.
     Unknown,
 }
 
-/// Whether a node may ask for this certificate: its own as it is, or, as a member, any.
-fn may_ask(from: &PeerCertificate, subject: &Subject, standing: Standing) -> bool {
+/// A node that holds the ledger may ask for any certificate, a registered node only for its own.
+fn may_ask(from: &PeerCertificate, subject: &Subject, registration: Registration) -> bool {
     let is_own = KeyId::of_spki(&subject.spki) == from.key && subject.role == Role::Node && subject.name == from.name;
-    match standing {
-        Standing::Member => true,
-        Standing::Worker => is_own,
-        Standing::Unknown => false,
+    match registration {
+        Registration::Member => true,
+        Registration::Worker => is_own,
+        Registration::Unknown => false,
     }
 }
 
@@ -232,8 +232,8 @@ mod tests {
     use rustls::pki_types::pem::PemObject;
 
     use super::{
-        Answer, PeerCertificate, Question, Role, RootId, SecretAnswer, SecretError, SecretQuestion, Shown, Standing,
-        Subject, may_ask,
+        Answer, PeerCertificate, Question, Registration, Role, RootId, RootStatus, SecretAnswer, SecretError,
+        SecretQuestion, Subject, may_ask,
     };
     use crate::identity::{Credentials, write_dev_cluster};
 
@@ -255,9 +255,9 @@ mod tests {
             (subject(&other, Role::Node, "n1"), false),
             (subject(&other, Role::Node, "n2"), false),
         ] {
-            assert_eq!(may_ask(&one, &asked, Standing::Worker), is_allowed, "{} as {}", asked.name, asked.role);
-            assert!(may_ask(&one, &asked, Standing::Member), "clients and joiners ask it");
-            assert!(!may_ask(&one, &asked, Standing::Unknown), "its certificate alone speaks for it");
+            assert_eq!(may_ask(&one, &asked, Registration::Worker), is_allowed, "{} as {}", asked.name, asked.role);
+            assert!(may_ask(&one, &asked, Registration::Member), "it asks on behalf of clients and joining nodes");
+            assert!(!may_ask(&one, &asked, Registration::Unknown), "its certificate alone is not enough");
         }
     }
 
@@ -269,11 +269,16 @@ mod tests {
         for (found, expected) in [
             (encode(&sign), vec![0, 2, 1, 2, 1, 2, b'm', b'e']),
             (encode(&Question::WrappingKey(root)), [[1].as_slice(), &thirty_two(3)].concat()),
-            (encode(&Question::Show), vec![2]),
+            (encode(&Question::RootStatus), vec![2]),
             (encode(&Answer::Signed { chain: vec![vec![7]], roots: vec![] }), vec![0, 1, 1, 7, 0]),
             (encode(&Answer::WrappingKey([5; 32])), [[1].as_slice(), &[5; 32]].concat()),
             (
-                encode(&Answer::Shown(Shown { trusts: vec![root], keeps: vec![], certified_by: None, not_after_s: 3 })),
+                encode(&Answer::RootStatus(RootStatus {
+                    trusts: vec![root],
+                    keeps: vec![],
+                    certified_by: None,
+                    not_after_s: 3,
+                })),
                 [[2, 1].as_slice(), &thirty_two(3), &[0, 0, 6]].concat(),
             ),
             (encode(&Answer::Denied("no".into())), vec![3, 2, b'n', b'o']),

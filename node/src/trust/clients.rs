@@ -1,9 +1,9 @@
-//! What a client's certificate is worth that was not shown in a handshake here: whether it is renewed, and whether the client may
-//! ask through another node.
+//! Checks client certificates that this node has not verified in a TLS handshake: those sent for a renewal, and those of
+//! clients that another node relays.
 //!
-//! The ledger has no list of clients, so the certificate itself is all that speaks for one. Whoever has the key of a former root
-//! makes such certificates, too. So one is renewed while its root signs, and for the overlap after that, in which clients come
-//! over to the next root; with an overlap of nothing none does.
+//! The ledger has no list of clients, so a client's certificate is its only proof, and an attacker with the key of a former root
+//! can forge one. So a certificate is renewed only while its root is active, and during the overlap after that, in which
+//! clients move to the new root. With an overlap of zero, no certificate of the former root is renewed.
 
 use quorla_ledger::ids;
 use quorla_ledger::trust::{Root, RootState, Trust as LedgerTrust};
@@ -14,18 +14,20 @@ use rustls::pki_types::pem::PemObject as _;
 use super::TrustError;
 use crate::identity::{ClusterId, KeyId, PeerCertificate, Role, is_certified_by};
 
-/// What a client with this key shows (PEM, its own certificate first), if it is renewed.
+/// Checks that the client with this key may renew its certificate, and returns that certificate. `shown` is PEM; only
+/// its first certificate counts.
 ///
 /// # Errors
-/// When it is no certificate of this client, has ended, or none of the roots that it would be renewed for has signed it.
+/// When it is not a client certificate for this key, has expired, or was signed neither by the active root nor by a
+/// retiring root within its overlap.
 pub fn renewable(shown: &str, key: KeyId, ledger: &LedgerTrust, now: Millis) -> Result<PeerCertificate, TrustError> {
     let denied = |why: &str| Err(TrustError::Denied(why.to_owned()));
     let Ok(der) = CertificateDer::from_pem_slice(shown.as_bytes()) else {
-        return denied("what is shown is no certificate");
+        return denied("the data sent is not a certificate in PEM format");
     };
     let certificate = PeerCertificate::parse(&der)?;
     if (certificate.key, certificate.role) != (key, Role::Client) {
-        return denied("the certificate that is shown is not the caller's");
+        return denied("the certificate sent is not the caller's client certificate");
     }
     let renews = |state: RootState| match state {
         RootState::Active => true,
@@ -35,12 +37,13 @@ pub fn renewable(shown: &str, key: KeyId, ledger: &LedgerTrust, now: Millis) -> 
     let roots = ledger.roots().iter().filter(|root| renews(root.state));
     match is_certified_by(&der, roots.map(certificate_of), now.0) {
         true => Ok(certificate),
-        false => denied("the certificate has ended, or the root that signed it is of the past"),
+        false => denied("the certificate has expired, or was not signed by the cluster's current root"),
     }
 }
 
-/// What the certificate (DER) says that another node passes a client on with; nothing, where the client could not enter with it
-/// itself. Any node may say that somebody has shown it something: so the certificate has to stand by itself.
+/// Verifies the certificate (DER) of a client that another node relays. `None` if the client could not connect with it
+/// directly. The relaying node can send any certificate, so its cluster, role, revocation, validity and signature are
+/// all checked again.
 pub fn passed_on(shown: Vec<u8>, cluster: ClusterId, ledger: &LedgerTrust, now: Millis) -> Option<PeerCertificate> {
     let certificate = PeerCertificate::parse(&shown).ok()?;
     let is_client = (certificate.cluster, certificate.role) == (cluster, Role::Client);
@@ -66,7 +69,7 @@ mod tests {
     use super::{CertificateDer, KeyId, LedgerTrust, Millis, PeerCertificate, Role, passed_on, renewable};
     use crate::identity::{Authority, ClusterId, pem};
 
-    /// The commands are applied at time zero: so long later certificates are made.
+    /// The commands are applied at time zero, and certificates are issued at this time.
     const NOW: Millis = Millis(86_400_000);
     const LIFE: Duration = Duration::from_secs(3_600);
 
@@ -137,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_passes_nobody_on_who_could_not_enter_without_it() {
+    fn a_relayed_client_is_checked_like_a_direct_one() {
         let (root_of_all, forged) = (authority(), authority());
         let ledger = ledger_of(root(&root_of_all), vec![]);
         let (key, der) = client(&root_of_all, Role::Client);
@@ -156,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_certificate_between_root_and_client_does_not_count() {
-        // Who has the key of the former root makes a CA of any name with it, that of the next root as well.
+        // With the former root's key, an attacker can certify a CA of any name, including the name of the next root.
         let (former, forged) = (authority(), authority());
         let ledger = ledger_of(root(&former), vec![]);
         let cross = former.cross_certify(&forged, NOW.0).unwrap();

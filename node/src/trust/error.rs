@@ -1,4 +1,4 @@
-//! Why there is no certificate, or no step of a rotation.
+//! Why a certificate was not issued or installed, or why a request to another node about trust failed.
 
 use quorla_platform::codec::CodecError;
 use quorla_platform::transport::TransportError;
@@ -10,37 +10,37 @@ use crate::source::NotConfirmed;
 /// See the variants; each says what was attempted.
 #[derive(Debug, Error)]
 pub enum TrustError {
-    /// The ledger has no root that signs, as far as this node knows.
-    #[error("sign a certificate: this node knows of no root that signs")]
+    /// This node's view of the ledger has no active root.
+    #[error("sign a certificate: this node knows no active root certificate")]
     NoRoot,
-    /// This node has no wrapping key of the root that signs.
-    #[error("open the root that signs: this node does not keep its wrapping key yet")]
+    /// This node does not have the active root's wrapping key.
+    #[error("decrypt the CA's key: this node does not have the wrapping key yet")]
     NotKept,
-    /// Nobody who can sign was reached.
-    #[error("have a certificate signed: no member of the ledger that can sign was reached{0}")]
+    /// No node that can sign was reached. The text is empty, or a colon and the reason.
+    #[error("request a certificate: no node that can sign was reached{0}")]
     NobodySigns(String),
-    /// The certificate is not this one's to ask for.
+    /// The request is not allowed.
     #[error("sign a certificate: {0}")]
     Denied(String),
     /// Keys, certificates or their files are not usable.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// What came makes no TLS configuration.
-    #[error("take up a certificate: {reason}")]
+    /// The received certificate or roots can't be used for TLS.
+    #[error("install a certificate: {reason}")]
     Unusable {
         /// Why.
         reason: String,
     },
-    /// What is known here may be of the past.
+    /// This node could not confirm that its view of the ledger is current.
     #[error(transparent)]
     NotConfirmed(#[from] NotConfirmed),
-    /// A node was not reached, or was lost on the way.
-    #[error("ask another node about trust: {0}")]
+    /// The other node was not reached, or the connection broke.
+    #[error("ask another node about certificates or keys: {0}")]
     Unreached(#[from] TransportError),
-    /// It says something else.
-    #[error("understand another node about trust: {0}")]
+    /// A message can't be encoded or decoded.
+    #[error("decode a message about certificates or keys: {0}")]
     Undecodable(#[from] CodecError),
-    /// It went without an answer, or with one to something else.
-    #[error("ask another node about trust: it gave no answer")]
+    /// The other node gave no answer in time, or an answer of the wrong kind.
+    #[error("ask another node about certificates or keys: it gave no answer")]
     Unanswered,
 }

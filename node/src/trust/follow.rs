@@ -1,8 +1,9 @@
-//! What the ledger says of roots and revoked keys, for this node's endpoint and its file of trusted roots.
+//! Applies the ledger's roots and revoked keys to this node's endpoint and to its file of trusted roots.
 //!
-//! Keys are refused as soon as this replica knows. Roots are changed only behind a linearizable read: a replica that replays its
-//! log, or begins anew, sees roots of the past, and must neither trust them again nor stop trusting the members of today. A node
-//! without a replica is told by a member, and asks it for such a read.
+//! A revoked key is refused as soon as this node's view of the ledger has the revocation. The trusted roots change only after a
+//! linearizable read. A replica that replays its log, or started empty, sees old roots: if it adopted them, it would trust a
+//! removed root again, and reject the current nodes. A node without a replica gets the roots from a node that has one, and asks
+//! that node for the linearizable read.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,14 +16,15 @@ use super::signer::roots_of;
 use super::{Changed, Trust, TrustError};
 use crate::identity::KeyId;
 
-/// After a look, before the next one: a revoked key is refused so much later at the most.
+/// The pause between two reads of the ledger. It delays the refusal of a revoked key by this much at most.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
-/// Before what failed is tried again.
+/// The pause after a failed update of the roots.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 impl Trust {
-    /// Looks at the ledger after what is applied, and tells the other parts when trust has changed. Never returns.
-    pub(super) async fn look(&self) {
+    /// Reads the ledger after entries were applied, and notifies the other loops if its trust state has changed. Never
+    /// returns.
+    pub(super) async fn watch_ledger(&self) {
         let mut applied = self.source().applied();
         loop {
             let now = self.ledger();
@@ -38,13 +40,14 @@ impl Trust {
         }
     }
 
-    /// The keys that are revoked, as this replica knows.
+    /// The revoked keys in this node's view of the ledger.
     pub fn revoked(&self) -> BTreeSet<KeyId> {
         revoked_in(&self.ledger())
     }
 
-    /// Shuts revoked keys out, at once and whatever else is to be done. Never returns.
-    pub(super) async fn refuse(&self) {
+    /// Makes the endpoint refuse revoked keys. It is a loop of its own, so that a pending update of the roots never
+    /// delays it. Never returns.
+    pub(super) async fn refuse_revoked_keys(&self) {
         let mut seen = self.shared.seen.subscribe();
         let mut refused = BTreeSet::new();
         loop {
@@ -59,8 +62,8 @@ impl Trust {
         }
     }
 
-    /// Trusts the roots that the ledger has. Never returns.
-    pub(super) async fn follow(&self) {
+    /// Keeps the trusted roots equal to those in the ledger. Never returns.
+    pub(super) async fn follow_roots(&self) {
         let mut seen = self.shared.seen.subscribe();
         loop {
             let ledger = seen.borrow_and_update().clone();
@@ -72,7 +75,7 @@ impl Trust {
                         TrustError::Identity(_) | TrustError::Unusable { .. } => {
                             tracing::warn!(%error, "the trusted roots can't be replaced; a rotation waits for this node");
                         }
-                        _ => tracing::debug!(%error, "the trusted roots are not as the ledger has them yet"),
+                        _ => tracing::debug!(%error, "the trusted roots are not updated yet"),
                     }
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }
@@ -82,7 +85,7 @@ impl Trust {
 
     async fn trust_roots(&self, ledger: &LedgerTrust) -> Result<(), TrustError> {
         let wanted = roots_of(ledger);
-        // Without any, this replica has not got to the founding yet.
+        // No roots means that this replica has not applied the cluster's first entry yet.
         if wanted.is_empty() || wanted == self.endpoint().credentials().ca {
             return Ok(());
         }

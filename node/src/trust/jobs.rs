@@ -39,9 +39,9 @@ pub struct JobTokens {
 
 struct Shared {
     endpoint: Endpoint,
-    /// Where this node is found from itself.
+    /// The address at which local programs reach this node's QUIC endpoint.
     address: String,
-    /// The same of its HTTP server.
+    /// The URL at which they reach its HTTP server.
     url: String,
     held: Mutex<HashMap<TokenId, JobPeer>>,
     /// The root that clients of this node trust, and when it was looked up.
@@ -49,14 +49,15 @@ struct Shared {
 }
 
 impl JobTokens {
-    /// None yet. The addresses are those that the servers have bound.
+    /// Starts without tokens. The addresses are those that the servers have bound.
     pub fn new(endpoint: Endpoint, quic: SocketAddr, http: SocketAddr, is_https: bool) -> Self {
         let scheme = if is_https { "https" } else { "http" };
         let (address, url) = (reached_from_here(quic).to_string(), format!("{scheme}://{}", reached_from_here(http)));
         Self { shared: Arc::new(Shared { endpoint, address, url, held: Mutex::default(), root: Mutex::default() }) }
     }
 
-    /// Looked up now and then: nodes start thousands of attempts a second, and former roots are trusted for a while.
+    /// The root that job tokens name. It is cached, because a node starts thousands of attempts a second. A slightly
+    /// old value works, because a former root stays trusted for a while.
     fn root(&self) -> Option<RootId> {
         let mut known = self.shared.root.lock().unwrap_or_else(PoisonError::into_inner);
         if known.is_none_or(|(since, _)| since.elapsed() > ROOT_IS_NEW) {
@@ -101,17 +102,18 @@ impl fmt::Debug for JobTokens {
 }
 
 impl Trust {
-    /// Who has the token of a job on this node; nothing, where no job here has it.
+    /// Authenticates the token of a job. `None` if no job on this node has this token.
     pub(super) async fn job_with(&self, token: TokenId) -> Option<Result<ClientPeer, Refusal>> {
         let job = self.shared.parts.jobs.find(token)?;
         Some(match self.source().held() {
             Some(_) => self.job_client(job, None).await.ok_or(Refusal::Unavailable),
-            // The member that answers knows who submitted the job.
+            // The node that answers the relayed request looks up the job's submitter.
             None => Ok(peer(job, KeyId(token.0), TokenRole::Worker)),
         })
     }
 
-    /// The program of an attempt as a client, with its secrets; `None` if the attempt does not run on that node.
+    /// The client identity of an attempt's program, with its secrets. `None` if the attempt is not running, if `by` is
+    /// given and the attempt does not run on that node, or if that can't be confirmed.
     pub async fn job_client(&self, job: JobPeer, by: Option<KeyId>) -> Option<ClientPeer> {
         let find = || self.source().inspect(|ledger| submitter(ledger, &job, by));
         if let Some(found) = find() {
@@ -146,7 +148,7 @@ fn peer(job: JobPeer, principal: KeyId, role: TokenRole) -> ClientPeer {
     ClientPeer { principal, name: format!("job {}", job.requester.job), role, shown: Shown::Job(job) }
 }
 
-/// A server that listens on every address is reached on this machine's own.
+/// Local programs use the loopback address for a server that listens on all addresses.
 fn reached_from_here(bound: SocketAddr) -> SocketAddr {
     match bound.ip().is_unspecified() {
         true => SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), bound.port()),

@@ -1,7 +1,9 @@
-//! When a certificate is to be renewed, and the renewal of this node's own. The key stays: it is the identity (R1).
+//! When a certificate is due for renewal, and the renewal of this node's certificate. The key never changes, because it is the
+//! node's identity (R1).
 //!
-//! A certificate is renewed when a third of its life is left, a little earlier the luckier its key, so that not all come at
-//! once; and soon after another root signs. What fails is tried again with growing pauses, and told.
+//! A certificate is due when a third of its lifetime is left, or a little earlier. That jitter is derived from the key, so that
+//! not all certificates are renewed at once. It is also due as soon as another root is active. A failed renewal is retried with
+//! exponential backoff, and shown as a warning.
 
 use std::time::Duration;
 
@@ -10,16 +12,16 @@ use crate::clock::SystemClock;
 use crate::identity::{PeerCertificate, Role, subject_of};
 use crate::metrics;
 
-/// Of its life, what is left of a certificate when it is renewed at the latest.
+/// A certificate is due at the latest when its lifetime divided by this is left.
 const LEFT: u32 = 3;
-/// Of its life, by how much of it renewals are spread.
+/// The jitter is at most the lifetime divided by this.
 const SPREAD: u32 = 12;
-/// Renewals for another root are spread over no more than this.
+/// The largest jitter of renewals after a new root has become active.
 const ROTATION_SPREAD_MAX: Duration = Duration::from_secs(5);
 /// The first pause after a failure, and the longest.
 const RETRY_FIRST: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(5 * 60);
-/// The clock is looked at this often, however far away a renewal is: it may be set.
+/// The longest sleep before the due time is computed again, because the wall clock can be changed.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 
 /// When a certificate is to be renewed.
@@ -30,11 +32,10 @@ pub struct Due {
 }
 
 impl Due {
-    /// For this certificate at `now_ms`, a wall clock's reading. `active` is the name of the root that signs, where it is
-    /// known.
+    /// Computes it at the wall clock time `now_ms`. `active` is the subject name of the active root, if it is known.
     pub fn of(certificate: &PeerCertificate, active: Option<&[u8]>, now_ms: u64) -> Self {
-        let luck = u32::from(certificate.key.0[0]);
-        let early = |span: Duration| span * luck / 255;
+        let jitter = u32::from(certificate.key.0[0]);
+        let early = |span: Duration| span * jitter / 255;
         let life = certificate.life;
         if active.is_some_and(|active| active != certificate.issuer) {
             return Self { within: Duration::ZERO };
@@ -43,21 +44,21 @@ impl Due {
         Self { within: latest.saturating_sub(early(life / SPREAD)) }
     }
 
-    /// How long a node waits with a renewal for another root.
+    /// How long this node delays its renewal after a new root has become active.
     fn spread(certificate: &PeerCertificate) -> Duration {
         let most = ROTATION_SPREAD_MAX.min(certificate.life / SPREAD);
         most * u32::from(certificate.key.0[1]) / 255
     }
 }
 
-/// The pause after so many failures in a row: doubled each time, and short where life is short.
+/// The pause after this many failures in a row. It doubles each time, up to a limit that is lower for short lifetimes.
 fn pause(failures: u32, life: Duration) -> Duration {
     let most = (life / SPREAD).clamp(RETRY_FIRST, RETRY_MAX);
     RETRY_FIRST.saturating_mul(1 << failures.saturating_sub(1).min(16)).min(most)
 }
 
 impl Trust {
-    /// Renews this node's certificate again and again. Never returns.
+    /// Renews this node's certificate whenever it is due. Never returns.
     pub(super) async fn renew(&self) {
         let mut seen = self.shared.seen.subscribe();
         let mut failures = 0;
@@ -89,22 +90,24 @@ impl Trust {
                 Err(error) => {
                     failures += 1;
                     metrics::count_renewal(false);
-                    self.tell(&own, &error);
+                    self.warn_of_failure(&own, &error);
                     tokio::time::sleep(pause(failures, own.life)).await;
                 }
             }
         }
     }
 
-    /// The name of the root that signs, as far as is known here.
+    /// The subject name of the active root in this node's view of the ledger.
     fn active_name(&self) -> Option<Vec<u8>> {
         self.ledger().active().and_then(|root| subject_of(&root.root.certificate).ok())
     }
 
-    /// Nothing, where it turns out that the certificate is not due.
+    /// Renews the certificate. `None` if the current ledger shows that it is not due after all.
     ///
-    /// A replica of the past knows a root of the past, by which this node would certify itself, and be refused. Who has no
-    /// certificate any more has nothing to lose: so members come back that were all off for too long.
+    /// It first confirms that this node's view of the ledger is current. A stale replica could sign with a former root,
+    /// and peers would refuse that certificate. If the certificate has expired, the renewal goes ahead even if the
+    /// confirmation fails: peers refuse the node anyway, and this lets a cluster recover whose nodes were all down
+    /// until their certificates expired.
     async fn renew_once(&self, own: &PeerCertificate) -> Result<Option<PeerCertificate>, TrustError> {
         let now_ms = SystemClock.wall_ms();
         match self.confirm().await {
@@ -123,28 +126,28 @@ impl Trust {
         Ok(Some(renewed))
     }
 
-    fn tell(&self, own: &PeerCertificate, error: &TrustError) {
+    fn warn_of_failure(&self, own: &PeerCertificate, error: &TrustError) {
         let left = own.remaining(SystemClock.wall_ms());
         let warning = match left.is_zero() {
-            true => format!("the certificate has ended, and peers refuse this node; it is not renewed: {error}"),
-            false => format!("the certificate ends in {} s and is not renewed: {error}", left.as_secs()),
+            true => format!("the certificate has expired, and peers refuse this node; it is not renewed: {error}"),
+            false => format!("the certificate expires in {} s and is not renewed: {error}", left.as_secs()),
         };
         tracing::warn!(%error, left_s = left.as_secs(), "this node's certificate is not renewed");
         self.shared.parts.readiness.warn("certificate", Some(warning));
     }
 }
 
-/// What came must be this node's own certificate, made anew.
+/// Checks that the new certificate has this node's key, role and cluster.
 fn check_renewed(
     own: &PeerCertificate,
     chain: &[rustls::pki_types::CertificateDer<'static>],
 ) -> Result<PeerCertificate, TrustError> {
     let renewed = PeerCertificate::parse(chain.first().ok_or(TrustError::Unanswered)?)?;
     let is_same = (renewed.key, renewed.role, renewed.cluster) == (own.key, own.role, own.cluster);
-    // It may end before the former one would: a shorter life may have been configured.
+    // The expiry is not checked. It may be earlier than before, if a shorter lifetime was configured.
     match is_same {
         true => Ok(renewed),
-        false => Err(TrustError::Unusable { reason: "what came is not this node's certificate made anew".to_owned() }),
+        false => Err(TrustError::Unusable { reason: "the received certificate is not for this node".to_owned() }),
     }
 }
 
@@ -158,12 +161,12 @@ mod tests {
     const NOW_MS: u64 = 1_800_000_000_000;
     const LIFE: Duration = Duration::from_secs(120);
 
-    fn certificate(life: Duration, luck: u8) -> PeerCertificate {
+    fn certificate(life: Duration, jitter: u8) -> PeerCertificate {
         let authority = Authority::generate(ClusterId(1), NOW_MS).unwrap();
         let key = rcgen::KeyPair::generate().unwrap();
         let spki = rcgen::PublicKeyData::subject_public_key_info(&key);
         let der = authority.certify(&spki, Role::Node, "n1", NOW_MS, life).unwrap();
-        PeerCertificate { key: KeyId([luck; 32]), ..PeerCertificate::parse(&der).unwrap() }
+        PeerCertificate { key: KeyId([jitter; 32]), ..PeerCertificate::parse(&der).unwrap() }
     }
 
     fn due(certificate: &PeerCertificate, after: Duration) -> Duration {
@@ -174,11 +177,11 @@ mod tests {
     #[test]
     fn a_third_of_any_life_is_left_when_it_is_renewed_at_the_latest() {
         for life in [LIFE, Duration::from_secs(60), CERTIFICATE_LIFE] {
-            let unlucky = certificate(life, 0);
-            assert_eq!(due(&unlucky, Duration::ZERO), life - life / LEFT);
-            assert_eq!(due(&unlucky, life - life / LEFT), Duration::ZERO);
-            let lucky = certificate(life, 255);
-            assert_eq!(due(&lucky, Duration::ZERO), life - life / LEFT - life / SPREAD);
+            let latest = certificate(life, 0);
+            assert_eq!(due(&latest, Duration::ZERO), life - life / LEFT);
+            assert_eq!(due(&latest, life - life / LEFT), Duration::ZERO);
+            let earliest = certificate(life, 255);
+            assert_eq!(due(&earliest, Duration::ZERO), life - life / LEFT - life / SPREAD);
         }
     }
 
@@ -191,7 +194,7 @@ mod tests {
     fn one_of_another_root_is_renewed_whatever_is_left() {
         let certificate = certificate(CERTIFICATE_LIFE, 0);
         assert_eq!(Due::of(&certificate, Some(b"another root"), NOW_MS).within, Duration::ZERO);
-        assert!(!Due::of(&certificate, None, NOW_MS).within.is_zero(), "nobody knows who signs: as usual");
+        assert!(!Due::of(&certificate, None, NOW_MS).within.is_zero(), "the active root is not known");
     }
 
     #[test]
@@ -203,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_own_certificate_made_anew_is_taken() {
+    fn only_a_certificate_for_this_node_is_accepted() {
         let authority = Authority::generate(ClusterId(1), NOW_MS).unwrap();
         let keys = [rcgen::KeyPair::generate().unwrap(), rcgen::KeyPair::generate().unwrap()];
         let spki = |place: usize| rcgen::PublicKeyData::subject_public_key_info(&keys[place]);

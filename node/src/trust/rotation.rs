@@ -1,8 +1,10 @@
-//! A root takes another's place: staged until everybody trusts it, then it signs and everybody renews, then the former one
-//! goes. The leader asks all nodes how far they are and proposes the next step; the step itself is pure.
+//! Replaces the root CA in three steps. The new root is staged until all nodes trust it and all voters have its wrapping key.
+//! Then it becomes active, and all nodes renew their certificates. The former root is removed once they have done so and the
+//! overlap is over. The leader asks all nodes for their progress and proposes the next step, which a pure function chooses.
 //!
-//! Waited for are nodes whose lease holds, and voters, up or not: a voter that misses it would have to join anew. With the
-//! cross certificate between the roots, whoever knows only the former one goes on until that is gone.
+//! A rotation waits for every node with a valid lease, and for every voter even if it is down: a voter that missed a rotation
+//! would have to join again. A peer that trusts only the former root verifies new certificates by the cross-certificate, and can
+//! connect until the former root is removed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,85 +18,86 @@ use quorla_ledger::trust::{RootState, Trust as LedgerTrust};
 use quorla_ledger::units::Millis;
 use quorla_platform::transport::Peer;
 
-use super::channel::Shown;
+use super::channel::RootStatus;
 use super::{Trust, TrustError, votes};
 use crate::identity::KeyId;
 
-/// Between two looks of the leader while a rotation is under way.
+/// The pause between two surveys of the leader during a rotation.
 const PAUSE: Duration = Duration::from_millis(500);
-/// Between two looks whether this node leads.
+/// The pause between two checks whether this node leads, during a rotation.
 const IDLE_PAUSE: Duration = Duration::from_secs(2);
-/// The longest pause while only time is waited for.
+/// The longest sleep while the rotation waits for the end of the overlap.
 const REST_MAX: Duration = Duration::from_secs(60);
 /// Nodes that are asked at once.
 const ASKED_AT_ONCE: usize = 32;
 
-/// A node, as far as a rotation goes.
+/// One node's progress in a rotation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct NodeProgress {
     /// Its name.
     pub name: String,
     /// Its key.
     pub key: KeyId,
-    /// Whether it votes, and so keeps wrapping keys.
+    /// Whether it is a voter, and so needs the wrapping keys.
     votes: bool,
     /// What it answered, or why there is no answer.
-    shown: Result<Shown, String>,
+    reported: Result<RootStatus, String>,
 }
 
-/// A node that a rotation waits for, and what for.
+/// A node that a rotation waits for, and the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Waiting {
+pub struct Blocker {
     /// Its name.
     pub name: String,
     /// What is missing.
     pub why: String,
 }
 
-/// What is to be proposed.
+/// A step that the leader proposes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     Activate(RootId),
     Remove(RootId),
 }
 
-impl Seen {
-    /// The root that signed its certificate, and the end of that, in seconds since the Unix epoch.
+impl NodeProgress {
+    /// The root that signed its certificate, and the certificate's expiry in seconds since the Unix epoch. `None` if
+    /// the node did not answer.
     pub fn certificate(&self) -> Option<(Option<RootId>, i64)> {
-        self.shown.as_ref().ok().map(|shown| (shown.certified_by, shown.not_after_s))
+        self.reported.as_ref().ok().map(|reported| (reported.certified_by, reported.not_after_s))
     }
 }
 
-/// Who is waited for as things stand, whether or not a step could be taken already.
-fn waiting(ledger: &LedgerTrust, nodes: &[Seen]) -> Vec<Waiting> {
-    type Lacks = Box<dyn Fn(&Seen, &Shown) -> Option<&'static str>>;
+/// The nodes that are not ready for the next step, whether or not the overlap is over.
+fn waiting(ledger: &LedgerTrust, nodes: &[NodeProgress]) -> Vec<Blocker> {
+    type Lacks = Box<dyn Fn(&NodeProgress, &RootStatus) -> Option<&'static str>>;
     let lacks: Lacks = match pending(ledger) {
-        Some((root, RootState::Staged { .. })) => Box::new(move |seen, shown| {
-            if !shown.trusts.contains(&root) {
+        Some((root, RootState::Staged { .. })) => Box::new(move |node, reported| {
+            if !reported.trusts.contains(&root) {
                 return Some("does not trust the new root yet");
             }
-            let keeps = !seen.votes || shown.keeps.contains(&root);
-            (!keeps).then_some("does not keep the new root's wrapping key yet")
+            let keeps = !node.votes || reported.keeps.contains(&root);
+            (!keeps).then_some("does not have the new root's wrapping key yet")
         }),
         Some(_) => {
             let active = ledger.active().map(|root| root.root.id);
-            Box::new(move |_, shown| {
-                (shown.certified_by != active).then_some("has not had its certificate renewed by the new root yet")
+            Box::new(move |_, reported| {
+                (reported.certified_by != active).then_some("has no certificate from the new root yet")
             })
         }
         None => return Vec::new(),
     };
-    let wait = |seen: &Seen| {
-        let why = match &seen.shown {
-            Ok(shown) => lacks(seen, shown)?.to_owned(),
+    let wait = |node: &NodeProgress| {
+        let why = match &node.reported {
+            Ok(reported) => lacks(node, reported)?.to_owned(),
             Err(why) => format!("does not answer: {why}"),
         };
-        Some(Waiting { name: seen.name.clone(), why })
+        Some(Blocker { name: node.name.clone(), why })
     };
     nodes.iter().filter_map(wait).collect()
 }
 
-/// The root that is on its way in, or else out.
+/// The staged root, or else a retiring one. `None` if no rotation is in progress.
 fn pending(ledger: &LedgerTrust) -> Option<(RootId, RootState)> {
     let is = |staged: bool| {
         move |root: &&quorla_ledger::trust::Root| match root.state {
@@ -108,8 +111,8 @@ fn pending(ledger: &LedgerTrust) -> Option<(RootId, RootState)> {
     Some((found.root.id, found.state))
 }
 
-/// The next step, once nobody is waited for and the time has come.
-fn next_step(ledger: &LedgerTrust, now: Millis, nodes: &[Seen]) -> Option<Step> {
+/// The next step. `None` while a node is not ready for it, or the overlap is not over.
+fn next_step(ledger: &LedgerTrust, now: Millis, nodes: &[NodeProgress]) -> Option<Step> {
     if !waiting(ledger, nodes).is_empty() {
         return None;
     }
@@ -120,7 +123,8 @@ fn next_step(ledger: &LedgerTrust, now: Millis, nodes: &[Seen]) -> Option<Step> 
     }
 }
 
-/// How long nobody is to be asked, because only time is waited for; looked at anew before long, for who leads may change.
+/// How long to sleep without asking any node, because the overlap is not over. It is capped, because the leader may
+/// change.
 fn rest(ledger: &LedgerTrust, now: Millis) -> Option<Duration> {
     match pending(ledger)? {
         (_, RootState::Retiring { until }) if until > now => Some(Duration::from_millis(until.0 - now.0).min(REST_MAX)),
@@ -129,26 +133,26 @@ fn rest(ledger: &LedgerTrust, now: Millis) -> Option<Duration> {
 }
 
 impl Trust {
-    /// Every node that a rotation has to do with, asked how far it is.
-    pub async fn survey(&self) -> Vec<Seen> {
+    /// Asks every node that a rotation depends on for its progress.
+    pub async fn survey(&self) -> Vec<NodeProgress> {
         let asked = self.nodes().into_iter().map(|(key, (name, votes))| async move {
-            let shown = match key == self.shared.key {
-                true => Ok(self.how_far().await),
-                false => self.ask_how_far(&Peer { raft_id: 0, node_key: key.0, address: String::new() }).await,
+            let reported = match key == self.shared.key {
+                true => Ok(self.root_status().await),
+                false => self.ask_root_status(&Peer { raft_id: 0, node_key: key.0, address: String::new() }).await,
             };
-            Seen { name, key, votes, shown: shown.map_err(|error: TrustError| error.to_string()) }
+            NodeProgress { name, key, votes, reported: reported.map_err(|error: TrustError| error.to_string()) }
         });
-        let mut seen: Vec<Seen> = stream::iter(asked).buffer_unordered(ASKED_AT_ONCE).collect().await;
-        seen.sort_by(|one, other| one.name.cmp(&other.name));
-        seen
+        let mut nodes: Vec<NodeProgress> = stream::iter(asked).buffer_unordered(ASKED_AT_ONCE).collect().await;
+        nodes.sort_by(|one, other| one.name.cmp(&other.name));
+        nodes
     }
 
-    /// Who is waited for, of those that were asked.
-    pub fn waiting(&self, nodes: &[Seen]) -> Vec<Waiting> {
+    /// Which of these nodes the rotation waits for.
+    pub fn waiting(&self, nodes: &[NodeProgress]) -> Vec<Blocker> {
         waiting(&self.ledger(), nodes)
     }
 
-    /// Nodes whose lease holds, and voters: their names, and whether they vote.
+    /// The nodes with a valid lease, and all voters: each one's name, and whether it votes.
     fn nodes(&self) -> BTreeMap<KeyId, (String, bool)> {
         let status = self.source().status();
         let status = status.borrow().clone();
@@ -168,7 +172,7 @@ impl Trust {
         nodes
     }
 
-    /// Takes the next step of a rotation again and again while this node leads. Never returns.
+    /// Advances a rotation while this node leads. Never returns.
     pub(super) async fn rotate(&self) {
         let mut seen = self.shared.seen.subscribe();
         loop {
@@ -198,7 +202,7 @@ impl Trust {
     async fn step(&self, consensus: &Consensus, ledger: &LedgerTrust) {
         let nodes = self.survey().await;
         let now = self.source().ledger_time();
-        for Waiting { name, why } in waiting(ledger, &nodes) {
+        for Blocker { name, why } in waiting(ledger, &nodes) {
             tracing::debug!(node = %name, why, "the rotation of the CA waits");
         }
         let Some(step) = next_step(ledger, now, &nodes) else { return };
@@ -206,15 +210,15 @@ impl Trust {
             && let Some(staged) = ledger.root(staged)
             && let Err(error) = self.hand_over_keys(consensus, &staged.root).await
         {
-            return tracing::warn!(%error, "the rotation of the CA waits until the new root can open the secrets");
+            return tracing::warn!(%error, "the rotation of the CA waits until the new root's key can decrypt the secrets");
         }
         let command = match step {
             Step::Activate(root) => Command::ActivateRoot { root },
             Step::Remove(root) => Command::RemoveRoot { root },
         };
         match consensus.propose(Lane::Owner, encode_command(&command)).await {
-            Ok(reply) => tracing::info!(?step, ?reply, "the rotation of the CA goes on"),
-            Err(error) => tracing::info!(?step, %error, "the rotation of the CA goes on later"),
+            Ok(reply) => tracing::info!(?step, ?reply, "the rotation of the CA has proposed its next step"),
+            Err(error) => tracing::info!(?step, %error, "the rotation of the CA will retry a step"),
         }
     }
 }
@@ -259,16 +263,17 @@ pub(super) mod tests {
         Command::StageRoot(StageRoot { request, root: root(NEW), overlap: OVERLAP })
     }
 
-    fn node(name: &str, votes: bool, trusts: &[RootId], keeps: &[RootId], by: RootId) -> Seen {
-        let shown = Shown { trusts: trusts.to_vec(), keeps: keeps.to_vec(), certified_by: Some(by), not_after_s: 0 };
-        Seen { name: name.into(), key: KeyId([0; 32]), votes, shown: Ok(shown) }
+    fn node(name: &str, votes: bool, trusts: &[RootId], keeps: &[RootId], by: RootId) -> NodeProgress {
+        let reported =
+            RootStatus { trusts: trusts.to_vec(), keeps: keeps.to_vec(), certified_by: Some(by), not_after_s: 0 };
+        NodeProgress { name: name.into(), key: KeyId([0; 32]), votes, reported: Ok(reported) }
     }
 
-    fn silent(name: &str) -> Seen {
-        Seen { name: name.into(), key: KeyId([0; 32]), votes: true, shown: Err("it is frozen".into()) }
+    fn silent(name: &str) -> NodeProgress {
+        NodeProgress { name: name.into(), key: KeyId([0; 32]), votes: true, reported: Err("it is frozen".into()) }
     }
 
-    fn names(waiting: &[Waiting]) -> Vec<&str> {
+    fn names(waiting: &[Blocker]) -> Vec<&str> {
         waiting.iter().map(|waiting| waiting.name.as_str()).collect()
     }
 
@@ -300,7 +305,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn nobody_is_asked_while_only_time_is_waited_for() {
+    fn no_node_is_asked_before_the_overlap_is_over() {
         let retiring = ledger(vec![stage(), Command::ActivateRoot { root: NEW }]);
         assert_eq!(rest(&retiring, Millis(OVERLAP.0 - 1_000)), Some(Duration::from_secs(1)));
         assert_eq!(rest(&retiring, OVERLAP), None);
@@ -308,7 +313,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn without_a_rotation_nobody_is_waited_for() {
+    fn without_a_rotation_no_node_is_waited_for() {
         let at_rest = ledger(vec![]);
         assert_eq!(waiting(&at_rest, &[silent("x")]), []);
         assert_eq!(next_step(&at_rest, Millis(u64::MAX), &[]), None);

@@ -29,7 +29,7 @@ use crate::identity::KeyId;
 use key::SecretsKey;
 pub use store::SecretStore;
 
-const OTHER_ANSWER: &str = "a voter answered another question";
+const OTHER_ANSWER: &str = "a voter sent an answer of the wrong kind";
 
 /// Why a secret was not encrypted or decrypted. Sent between nodes, so append-only.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
@@ -37,7 +37,7 @@ pub enum SecretError {
     /// There is no secret with this name.
     #[error("the secret {0} does not exist; create it with `quorla secret set {0}`")]
     Missing(String),
-    /// No key of the cluster opens the secret with this name.
+    /// No key of the cluster decrypts the secret with this name.
     #[error("the secret {0} can't be decrypted, because the cluster was restored without its key; set it again")]
     Lost(String),
     /// It may work later, or on another node.
@@ -79,7 +79,7 @@ impl Trust {
     /// When no such majority is reached.
     pub async fn seal_secret(&self, name: &str, value: SecretValue) -> Result<SealedSecret, SecretError> {
         let question = SecretQuestion::Seal { name: name.to_owned(), value };
-        let SecretAnswer::Seal(sealed) = self.ask_any_keeper(question).await? else {
+        let SecretAnswer::Seal(sealed) = self.ask_any_key_holder(question).await? else {
             return Err(unavailable(OTHER_ANSWER));
         };
         match self.majority_keeps(sealed.value.root).await {
@@ -93,7 +93,7 @@ impl Trust {
     /// # Errors
     /// See [`SecretError`].
     pub async fn open_secret(&self, name: &str) -> Result<SecretValue, SecretError> {
-        match self.ask_any_keeper(SecretQuestion::Open(name.to_owned())).await? {
+        match self.ask_any_key_holder(SecretQuestion::Open(name.to_owned())).await? {
             SecretAnswer::Open(value) => Ok(value),
             _ => Err(unavailable(OTHER_ANSWER)),
         }
@@ -134,7 +134,8 @@ impl Trust {
         }
     }
 
-    /// Lets the staged root open all secrets. Without secrets nothing is proposed, so the nodes can still be downgraded.
+    /// Stores the keys of all secrets encrypted with the staged root's key, so that they stay readable after the
+    /// rotation. Without secrets nothing is proposed, so the nodes can still be downgraded.
     pub(super) async fn hand_over_keys(&self, consensus: &Consensus, staged: &NewRoot) -> Result<(), SecretError> {
         let store = current(consensus).await?;
         if store.keyring.secrets == 0 {
@@ -151,12 +152,12 @@ impl Trust {
     }
 
     /// Tries this node, then the others. The leader is the first of them, because it is the most likely to be up.
-    async fn ask_any_keeper(&self, question: SecretQuestion) -> Result<SecretAnswer, SecretError> {
+    async fn ask_any_key_holder(&self, question: SecretQuestion) -> Result<SecretAnswer, SecretError> {
         let mut answer = self.answer_secret(self.shared.key, &question).await;
         let leader = self.source().status().borrow().leader.as_ref().map(|leader| leader.node_key);
-        let mut keepers = self.other_keepers();
-        keepers.sort_by_key(|peer| Some(peer.node_key) != leader);
-        for peer in keepers {
+        let mut key_holders = self.other_key_holders();
+        key_holders.sort_by_key(|peer| Some(peer.node_key) != leader);
+        for peer in key_holders {
             if !matches!(answer, Err(SecretError::Unavailable(_))) {
                 break;
             }
@@ -166,7 +167,8 @@ impl Trust {
         answer
     }
 
-    /// A new voter fetches the wrapping key a moment after its promotion. Until then, the loss of one node could lose a secret.
+    /// Whether a majority of the voters has this root's wrapping key. A new voter fetches it a moment after its
+    /// promotion; until then, the loss of one node could make a secret unreadable.
     async fn majority_keeps(&self, root: RootId) -> bool {
         let voters = self.source().status().borrow().voters.clone();
         let mut needed = voters.len() / 2 + 1;
@@ -181,14 +183,14 @@ impl Trust {
 
     async fn keeps(&self, voter: Peer, root: RootId) -> bool {
         match voter.node_key == self.shared.key.0 {
-            true => self.how_far().await.keeps.contains(&root),
-            false => self.ask_how_far(&voter).await.is_ok_and(|shown| shown.keeps.contains(&root)),
+            true => self.root_status().await.keeps.contains(&root),
+            false => self.ask_root_status(&voter).await.is_ok_and(|shown| shown.keeps.contains(&root)),
         }
     }
 
     async fn secrets_key(&self, root: &NewRoot) -> Result<SecretsKey, SecretError> {
         let (wrapping, _) =
-            self.kept(root).await.ok_or_else(|| unavailable("no node with the wrapping key was reached"))?;
+            self.unwrap_root(root).await.ok_or_else(|| unavailable("no node with the wrapping key was reached"))?;
         Ok(SecretsKey::of(root.id, &wrapping))
     }
 }
@@ -196,7 +198,7 @@ impl Trust {
 impl Secrets for Trust {
     fn fetch(&self, job: JobId, fence: Fence) -> BoxFuture<'_, Result<Vec<(String, SecretValue)>, NoSecrets>> {
         Box::pin(async move {
-            match self.ask_any_keeper(SecretQuestion::OfAttempt(Requester { job, fence })).await {
+            match self.ask_any_key_holder(SecretQuestion::OfAttempt(Requester { job, fence })).await {
                 Ok(SecretAnswer::OfAttempt(variables)) => Ok(variables),
                 Ok(_) => Err(NoSecrets::Unavailable(OTHER_ANSWER.to_owned())),
                 Err(SecretError::Unavailable(reason)) => Err(NoSecrets::Unavailable(reason)),

@@ -1,4 +1,5 @@
-//! Certificates for nodes and clients. Whoever votes keeps the wrapping key and signs; others ask one (R26).
+//! Issues certificates for nodes and clients. A node that has the active root's wrapping key, as voters do, signs them itself.
+//! Any other node asks such a node (R26).
 
 use quorla_ledger::ids;
 use quorla_ledger::trust::{Root, Trust as LedgerTrust};
@@ -7,21 +8,23 @@ use rustls::pki_types::CertificateDer;
 use super::{Trust, TrustError};
 use crate::identity::{Authority, KeyId, Role, pem};
 
-/// Whom a certificate is for.
+/// The node or client that a certificate is for.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Subject {
-    /// The public key, as a SubjectPublicKeyInfo. Whoever asks has made sure that its owner wants the certificate.
+    /// The public key, as a SubjectPublicKeyInfo. The caller must have verified that the key's owner requests the
+    /// certificate.
     pub spki: Vec<u8>,
-    /// What it may open.
+    /// Whether it is a node or a client.
     pub role: Role,
     /// A name for people.
     pub name: String,
 }
 
-/// A certificate, with what goes with it.
+/// A new certificate with its chain, and the trusted roots.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Signed {
-    /// The certificate, and behind it that which the root before gave the one that signed it.
+    /// The certificate, followed by its root's cross-certificate if there is one. That lets holders of the former root
+    /// verify it.
     pub chain: Vec<CertificateDer<'static>>,
     /// All roots that are trusted.
     pub roots: Vec<CertificateDer<'static>>,
@@ -40,10 +43,10 @@ impl Signed {
 }
 
 impl Trust {
-    /// A certificate from the root that signs, for `certificate_life` from now by ledger time.
+    /// Issues a certificate from the active root, valid for `certificate_life` from the current ledger time.
     ///
     /// # Errors
-    /// When the key is revoked or of another kind, the name does not fit, or nobody who can sign is reached.
+    /// When the key is revoked or of an unsupported type, the name is not valid, or no node that can sign is reached.
     pub async fn sign(&self, subject: &Subject) -> Result<Signed, TrustError> {
         match self.sign_here(subject).await {
             Err(TrustError::NotKept) => self.sign_elsewhere(subject).await,
@@ -51,7 +54,7 @@ impl Trust {
         }
     }
 
-    /// The same, by this node or by nobody.
+    /// Like [`Trust::sign`], but never asks another node.
     pub(super) async fn sign_here(&self, subject: &Subject) -> Result<Signed, TrustError> {
         let ledger = self.ledger();
         let key = KeyId::of_spki(&subject.spki);
@@ -67,18 +70,18 @@ impl Trust {
         Ok(Signed { chain: [certificate].into_iter().chain(cross).collect(), roots: roots_of(&ledger) })
     }
 
-    /// The authority that a root's sealed key holds.
+    /// Decrypts a root's private key with this node's wrapping key.
     pub(super) async fn open(&self, root: &Root) -> Result<Authority, TrustError> {
-        self.kept(&root.root).await.map(|(_, authority)| authority).ok_or(TrustError::NotKept)
+        self.unwrap_root(&root.root).await.map(|(_, authority)| authority).ok_or(TrustError::NotKept)
     }
 
     async fn sign_elsewhere(&self, subject: &Subject) -> Result<Signed, TrustError> {
         let mut why = String::new();
-        for peer in self.other_keepers() {
+        for peer in self.other_key_holders() {
             match self.ask_to_sign(&peer, subject).await {
                 Ok(signed) => return Ok(signed),
                 Err(error @ TrustError::Denied(_)) => return Err(error),
-                // Voters are asked first, and should be able to.
+                // Report the first error: voters are asked first, and they should be able to sign.
                 Err(error) if why.is_empty() => why = format!(": {error}"),
                 Err(_) => {}
             }

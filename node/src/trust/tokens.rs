@@ -1,7 +1,8 @@
-//! Who somebody is that enters with a token, or from a member's machine; and when a client is to be shut out again.
+//! Authenticates clients that connect with a token or with a node's certificate, and decides when a client's access ends.
 //!
-//! A token that this replica knows lets its holder in at once. One that it does not know may have been made a moment ago: that
-//! is asked of a majority, a few times a minute for each address, so that guessing costs the cluster nothing.
+//! A token that is valid in this node's view of the ledger is accepted at once. Any other token may have been created a moment
+//! ago, so it is looked up again after a linearizable read. Failed lookups are limited for each source address, so that guessing
+//! tokens puts little load on the cluster.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -18,15 +19,16 @@ use super::Trust;
 use crate::endpoint::{Brings, ClientPeer, Entrant, Refusal, Secret, Shown};
 use crate::identity::KeyId;
 
-/// Tokens of no use from one address within a window, before no more are looked up.
+/// After this many invalid tokens from one address within a window, its unknown tokens are refused without a lookup.
 const FAILURES_MAX: u32 = 10;
 const WINDOW: Duration = Duration::from_secs(60);
-/// Before it is looked again whether an attempt still runs whose program is connected.
+/// The pause between two checks whether the attempt of a connected job still runs.
 const JOB_LOOK_PAUSE: Duration = Duration::from_secs(2);
-/// Addresses that are counted within a window; any other one has to wait for the next.
+/// The most addresses that are counted in one window. Unknown tokens from further addresses are refused until the next
+/// window.
 const ADDRESSES_MAX: usize = 1_024;
 
-/// Tokens of no use that came lately, by where they came from.
+/// The number of invalid tokens in the current window, by source address.
 #[derive(Debug, Default)]
 pub(super) struct Failures {
     since: Option<Instant>,
@@ -34,7 +36,7 @@ pub(super) struct Failures {
 }
 
 impl Failures {
-    /// Whether a token from there is looked up at `now`.
+    /// Whether an unknown token from this address may be looked up at `now`.
     fn may_try(&mut self, from: IpAddr, now: Instant) -> bool {
         if self.since.is_none_or(|since| now >= since + WINDOW) {
             (self.since, self.counts) = (Some(now), HashMap::new());
@@ -51,10 +53,11 @@ impl Failures {
 }
 
 impl Trust {
-    /// Who that is.
+    /// Authenticates a client, and returns its identity and role.
     ///
     /// # Errors
-    /// Why it is nobody that may enter.
+    /// When its token is not valid or can't be checked now, or its certificate is not that of a node that holds the
+    /// ledger.
     pub async fn let_in(&self, entrant: Entrant) -> Result<ClientPeer, Refusal> {
         let (principal, name, role) = match entrant.brings {
             Brings::Secret(secret) => {
@@ -66,14 +69,15 @@ impl Trust {
             }
             Brings::Node(node) => (node.key, node.name, node.role),
         };
-        // Whoever can read a member's keys could do anything anyway.
+        // The key of a node that holds the ledger counts as an administrator's, because that key gives full control
+        // anyway.
         match self.is_member(&principal) {
             true => Ok(ClientPeer { principal, name, role: TokenRole::Admin, shown: Shown::Member }),
             false => Err(Refusal::WrongRole { role }),
         }
     }
 
-    /// Whether a client that was let in may stay, as far as this replica knows.
+    /// Whether an authenticated client still has access, in this node's view of the ledger.
     pub fn lets_stay(&self, peer: &ClientPeer) -> bool {
         match &peer.shown {
             Shown::Job(job) => self.still_runs(job.requester),
@@ -81,10 +85,10 @@ impl Trust {
         }
     }
 
-    /// Resolves when a client may not stay any more.
+    /// Resolves when a client's access has ended.
     pub async fn shuts_out(&self, peer: &ClientPeer) {
         let (mut seen, mut status) = (self.shared.seen.subscribe(), self.source().status());
-        // What was seen last may be older than the token: the ledger is looked at itself.
+        // `seen` only wakes this loop. Its value may be older than the token, so the check reads the ledger itself.
         while self.lets_stay(peer) {
             let changed = match peer.shown {
                 Shown::Member => status.changed().await,
@@ -100,7 +104,7 @@ impl Trust {
         }
     }
 
-    /// Who has a token whose secret another node passes on.
+    /// Authenticates a token that another node relays. `None` if it is not valid, or can't be checked now.
     pub async fn holder_of(&self, secret: Secret) -> Option<ClientPeer> {
         let id = secret.token();
         let token = match self.valid_token(id) {
@@ -124,7 +128,7 @@ impl Trust {
         })
     }
 
-    /// The same, as a majority knows it.
+    /// Looks a token up after a linearizable read.
     async fn confirmed_token(&self, id: TokenId) -> Result<Option<Token>, Refusal> {
         self.source().confirm().await.map_err(|_| Refusal::Unavailable)?;
         Ok(self.valid_token(id))
@@ -135,7 +139,7 @@ impl Trust {
     }
 }
 
-/// The token with this digest, while it is of use.
+/// The token with this digest, unless it is unknown or has expired.
 pub(crate) fn valid(ledger: &LedgerTrust, id: TokenId, now: Millis) -> Option<Token> {
     ledger.tokens().find(id).filter(|token| !token.is_over(now)).cloned()
 }
@@ -149,7 +153,7 @@ fn may_stay(peer: &ClientPeer, ledger: &LedgerTrust, is_member: impl Fn(&KeyId) 
     }
 }
 
-/// Who enters with this token.
+/// The identity of a client that has this token.
 pub(crate) fn holder(token: Token, secret: Secret) -> ClientPeer {
     let name = token.holder_name().to_owned();
     ClientPeer { principal: KeyId(token.id.0), name, role: token.role, shown: Shown::Token(secret) }
@@ -190,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn who_shows_many_tokens_of_no_use_waits_and_others_do_not() {
+    fn many_invalid_tokens_block_only_their_address() {
         let (mut failures, start) = (Failures::default(), Instant::now());
         let [guesser, other] = [1, 2].map(|last| IpAddr::from([10, 0, 0, last]));
         for _ in 0..FAILURES_MAX {

@@ -50,7 +50,8 @@ impl SecretsKey {
         Some(Self { root: former.of, bytes })
     }
 
-    /// The same for the same name and value. Without this key, a guess can't be compared with it.
+    /// A keyed hash, which is equal for equal names and values. Without this key, it can't be used to test guesses of
+    /// the value.
     pub(super) fn fingerprint(&self, name: &str, value: &SecretValue) -> [u8; 16] {
         let mut hasher = blake3::Hasher::new_keyed(&blake3::derive_key(FINGERPRINTS, &self.bytes));
         let hash = hasher.update(name.as_bytes()).update(&[0]).update(value.expose().as_bytes()).finalize();

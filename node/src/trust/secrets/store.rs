@@ -38,7 +38,7 @@ impl SecretStore {
         Ok(Self { view, active, keyring })
     }
 
-    /// Maps each secret, in the order of their names. This can block.
+    /// Calls `make` for each secret, in the order of their names. This can block.
     ///
     /// # Errors
     /// When the view can't be read.

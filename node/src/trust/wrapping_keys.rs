@@ -1,4 +1,4 @@
-//! The wrapping keys that this node keeps while it votes: those of all roots, and no others.
+//! Makes sure that a voter has the wrapping keys of all roots in the ledger, and deletes the wrapping keys of removed roots.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,11 +9,12 @@ use quorla_ledger::trust::NewRoot;
 use super::{Trust, TrustError, blocking, votes};
 use crate::identity::{Authority, KeyId, WrappingKey, sealed_root};
 
-/// Before voters are asked again for a wrapping key that nobody gave, or a majority for what is so.
+/// The pause before asking again for a missing wrapping key, or for a linearizable read.
 const ASK_PAUSE: Duration = Duration::from_secs(1);
 
 impl Trust {
-    /// Asks others for what is missing, and forgets what goes with a root that is gone. Never returns.
+    /// Fetches missing wrapping keys while this node votes, and deletes the key of each root that leaves the ledger.
+    /// Never returns.
     pub(super) async fn keep_wrapping_keys(&self) {
         let (mut seen, mut status) = (self.shared.seen.subscribe(), self.source().status());
         let mut known = BTreeSet::new();
@@ -25,7 +26,8 @@ impl Trust {
             }
             known = roots;
             let is_voter = self.votes(&self.shared.key);
-            // A voter whose ledger is on its way knows of roots, and not yet what their keys open.
+            // Until its own replica has caught up, a new voter knows the roots but not their encrypted keys, so it
+            // can't verify a wrapping key.
             let waits = is_voter && self.source().held().is_none();
             let mut lacks = waits;
             for root in ledger.roots().iter().filter(|_| is_voter && !waits) {
@@ -40,62 +42,65 @@ impl Trust {
         }
     }
 
-    /// Forgets what opens roots that went while this node was down. Those that are drawn meanwhile stay.
+    /// Deletes the wrapping keys of roots that were removed while this node was down. The files are listed before the
+    /// ledger is read, so the key of a root that is created meanwhile is not deleted.
     pub(super) async fn forget_former_roots(&self) {
         let custody = self.shared.custody.clone();
         let found = match blocking(move || custody.names()).await {
             Ok(found) => found,
-            Err(error) => return tracing::warn!(%error, "wrapping keys of former roots are not looked for"),
+            Err(error) => {
+                return tracing::warn!(%error, "the wrapping keys can't be listed, so those of removed roots are not deleted");
+            }
         };
         while let Err(error) = self.confirm().await {
-            tracing::debug!(%error, "wrapping keys of former roots stay for now");
+            tracing::debug!(%error, "the wrapping keys of removed roots are not deleted yet");
             tokio::time::sleep(ASK_PAUSE).await;
         }
         let roots: Vec<RootId> = self.ledger().roots().iter().map(|root| root.root.id).collect();
         let custody = self.shared.custody.clone();
         if let Err(error) = blocking(move || custody.remove_others(&found, &roots)).await {
-            tracing::warn!(%error, "a wrapping key of no use is left behind");
+            tracing::warn!(%error, "a wrapping key that is no longer needed can't be deleted");
         }
     }
 
-    /// Whether this node keeps a root's wrapping key, which it may have got just now.
+    /// Fetches a root's wrapping key if it is missing. Returns whether this node has it now.
     async fn have_wrapping_key(&self, root: &NewRoot) -> bool {
-        if self.kept(root).await.is_some() {
+        if self.unwrap_root(root).await.is_some() {
             return true;
         }
-        for peer in self.other_keepers() {
+        for peer in self.other_key_holders() {
             let taken = match self.ask_for_wrapping_key(&peer, root.id).await {
                 Ok(wrapping) => self.take(root, wrapping).await,
                 Err(error) => Err(error),
             };
             match taken {
                 Ok(()) => {
-                    tracing::info!(root = %KeyId(root.id.0), "this node keeps a root's wrapping key, and can sign");
+                    tracing::info!(root = %KeyId(root.id.0), "this node has received a root's wrapping key, and can sign");
                     return true;
                 }
-                Err(error) => tracing::debug!(%error, "no wrapping key from there"),
+                Err(error) => tracing::debug!(%error, "a node did not provide the wrapping key"),
             }
         }
         false
     }
 
-    /// Keeps a wrapping key that opens the root.
+    /// Stores a wrapping key, after checking that it decrypts the root's private key.
     async fn take(&self, root: &NewRoot, wrapping: WrappingKey) -> Result<(), TrustError> {
         wrapping.open(self.shared.cluster, root)?;
         let (custody, id) = (self.shared.custody.clone(), root.id);
         Ok(blocking(move || custody.write(id, &wrapping)).await?)
     }
 
-    /// A root's wrapping key and what it opens, if it is here. One that can't be read, or opens nothing, is as good as none:
-    /// another voter has a better one.
-    pub(super) async fn kept(&self, root: &NewRoot) -> Option<(WrappingKey, Authority)> {
+    /// This node's wrapping key of a root, and the CA that it decrypts. A key that can't be read, or does not decrypt
+    /// the root, counts as missing, so that a voter fetches it again from another node.
+    pub(super) async fn unwrap_root(&self, root: &NewRoot) -> Option<(WrappingKey, Authority)> {
         let (custody, cluster, sealed) = (self.shared.custody.clone(), self.shared.cluster, root.clone());
         let opening = blocking(move || match custody.read(sealed.id)? {
             Some(wrapping) => wrapping.open(cluster, &sealed).map(|authority| Some((wrapping, authority))),
             None => Ok(None),
         });
         let kept = opening.await.unwrap_or_else(|error| {
-            tracing::warn!(%error, root = %KeyId(root.id.0), "a wrapping key is of no use, as if it were not there");
+            tracing::warn!(%error, root = %KeyId(root.id.0), "a wrapping key can't be used, and counts as missing");
             None
         });
         if kept.is_none() {
@@ -104,18 +109,19 @@ impl Trust {
         kept
     }
 
-    /// Forgets the wrapping key of a root that is in no ledger.
+    /// Deletes a wrapping key. The caller has made sure that its root is not in the ledger.
     pub async fn forget_root(&self, root: RootId) {
         let custody = self.shared.custody.clone();
         if let Err(error) = blocking(move || custody.remove(root)).await {
-            tracing::warn!(%error, "a wrapping key of no use is left behind");
+            tracing::warn!(%error, "a wrapping key that is no longer needed can't be deleted");
         }
     }
 
-    /// A new root, certified by the one that signs; this node keeps its wrapping key already.
+    /// Generates a new root, cross-certified by the active one. Its wrapping key is stored on this node before this
+    /// returns.
     ///
     /// # Errors
-    /// When this node can't open the root that signs, or can't write.
+    /// When this node can't decrypt the active root's key, or can't write the new wrapping key.
     pub async fn draw_root(&self) -> Result<NewRoot, TrustError> {
         let ledger = self.ledger();
         let active = self.open(ledger.active().ok_or(TrustError::NoRoot)?).await?;

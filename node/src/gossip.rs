@@ -1,50 +1,52 @@
-//! Who is there: members of the cluster, their addresses and versions.
+//! Finds out which nodes of the cluster are live, and their addresses and versions.
 //!
 //! ```text
-//! member    what a node says of itself, signed
-//! company   who is there, as this node knows
-//! chitchat  gossip among those that hold the ledger, over the node's own endpoint
-//! spoken    those that hold none do not gossip: the member that tells them of the ledger speaks for them
-//! seeking   looks for members that are missed, at the seeds and where they were
-//! meeting   what is said there: who knows whom to gossip
-//! twin      whether another process has this node's key
+//! member       a node's signed announcement of its name, address and version
+//! member_list  the live nodes, as far as this node knows them
+//! chitchat     gossip among the nodes that hold the ledger
+//! transport    carries gossip messages over the node's QUIC endpoint
+//! proxy        announces nodes without a ledger, which do not gossip themselves
+//! discovery    looks for missing nodes at the seeds and at their former addresses
+//! exchange     the request that discovery sends: which nodes do you know?
+//! duplicate    detects another process that runs with this node's key
 //! ```
 //!
-//! Hints only (R19): nothing here decides ownership, membership or votes. Where a node is, only that node can say.
+//! Gossip gives hints only (R19): it never decides who owns a job, who is in the Raft group, or who votes. Only a node itself
+//! can announce its address, because announcements are signed with its key.
 
 mod chitchat;
-mod company;
-mod meeting;
+mod discovery;
+mod duplicate;
+mod exchange;
 mod member;
-mod seeking;
-mod spoken;
-mod twin;
-mod wire;
+mod member_list;
+mod proxy;
+mod transport;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use thiserror::Error;
 
-pub use company::Company;
 pub use member::Member;
+pub use member_list::MemberList;
 
 use crate::identity::IdentityError;
 use crate::peers::PeerBook;
 
-/// Nodes that are there.
+/// The live nodes at one moment.
 pub type Members = Arc<Vec<Member>>;
 
-/// What a node knows when it starts.
+/// What gossip starts with.
 #[derive(Clone, Debug)]
 pub struct GossipSettings {
-    /// Keeps the gossip of two clusters apart.
+    /// The cluster's name. Gossip with another name is ignored.
     pub cluster: String,
-    /// What this node says of itself, signed.
+    /// This node, with its signed announcement.
     pub own: Member,
-    /// Addresses to ask first, `host:port`; names are resolved anew for as long as somebody is looked for.
+    /// Addresses to ask first, `host:port`; names are resolved again for every attempt.
     pub seeds: Vec<String>,
-    /// What was announced before, and will be.
+    /// The addresses that nodes have announced, kept across restarts.
     pub book: PeerBook,
     /// Pause between rounds.
     pub interval: Duration,
@@ -55,21 +57,21 @@ pub struct GossipSettings {
 /// Why a node can't gossip.
 #[derive(Debug, Error)]
 pub enum GossipError {
-    /// The advertised address has to be one that others can dial.
+    /// The advertised address can't be resolved, or other nodes could not connect to it.
     #[error("resolve the advertised address {address}: {reason}")]
     Advertise {
         /// The address.
         address: String,
-        /// What the resolver said.
+        /// What is wrong with it.
         reason: String,
     },
-    /// What this node says of itself can't be signed.
-    #[error("sign what this node says of itself: {0}")]
+    /// This node's announcement can't be signed.
+    #[error("sign this node's announcement: {0}")]
     Sign(#[from] IdentityError),
-    /// chitchat refused to start; the words are its own.
+    /// The gossip library, chitchat, did not start.
     #[error("start gossip: {reason}")]
     Start {
-        /// Why.
+        /// Its error message.
         reason: String,
     },
 }

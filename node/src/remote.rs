@@ -29,7 +29,7 @@ use quorla_platform::transport::Peer;
 use tokio::sync::{SetOnce, watch};
 
 use crate::replica::ConsensusReplica;
-use crate::{clock::SystemClock, gossip::Company, source::NotConfirmed, transport::QuicTransport};
+use crate::{clock::SystemClock, gossip::MemberList, source::NotConfirmed, transport::QuicTransport};
 
 use channel::Told;
 
@@ -44,7 +44,7 @@ pub struct RemoteLedger {
 
 struct Shared {
     transport: QuicTransport,
-    company: Company,
+    member_list: MemberList,
     group: GroupId,
     /// An extract, as it was told last.
     ledger: RwLock<Ledger>,
@@ -65,11 +65,11 @@ struct Held {
 }
 
 impl RemoteLedger {
-    /// Knows nothing yet. `company` shows whom to ask first.
-    pub fn new(transport: QuicTransport, company: Company, group: GroupId) -> Self {
+    /// Knows nothing yet. `member_list` shows whom to ask first.
+    pub fn new(transport: QuicTransport, member_list: MemberList, group: GroupId) -> Self {
         let shared = Shared {
             transport,
-            company,
+            member_list,
             group,
             ledger: RwLock::default(),
             status: watch::Sender::new(Status { recovered: true, ..Status::default() }),
@@ -158,7 +158,7 @@ impl RemoteLedger {
     /// Believes what a member says.
     fn take_in(&self, told: Told) {
         let Told { term, leader, voters, learners, ledger, members } = told;
-        self.shared.company.told(&members);
+        self.shared.member_list.replace_from(&members);
         *self.shared.ledger.write().unwrap_or_else(PoisonError::into_inner) = Ledger::of_extract(ledger);
         let led_by = leader.as_ref().map_or(Leader::Nobody, |leader| Leader::There(NodeKey(leader.node_key)));
         let status = Status { term, leader, voters, learners, recovered: true, ..Status::default() };

@@ -100,12 +100,12 @@ impl Node {
         let gates = (network.readiness.require("consensus"), network.readiness.require("service"));
         // Once in a cluster's life, by the node that was made for it (R25).
         let may_found = Custody::beside(&config.transport.files).is_to_found()?;
-        if let Some(address) = network.company.look_for_twin().await {
+        if let Some(address) = network.member_list.look_for_duplicate().await {
             return Err(network.yield_to(address, &config));
         }
         let joined = tokio::select! {
             joined = network.join(&config, found, may_found, &gates.0) => joined?,
-            address = network.company.twin() => return Err(network.yield_to(address, &config)),
+            address = network.member_list.duplicate() => return Err(network.yield_to(address, &config)),
             failure = tasks::first_failure() => return Err(failure.into()),
         };
         let processes = parts::process_agent(&config, &network.own, options.warden).await?;
@@ -147,7 +147,7 @@ impl Node {
             // Tasks come last, because they also end as a consequence of the other failures.
             biased;
             fatal = self.base.fatal() => NodeError::Fatal(fatal),
-            address = self.base.network.company.twin() => self.base.network.yield_to(address, &self.base.config),
+            address = self.base.network.member_list.duplicate() => self.base.network.yield_to(address, &self.base.config),
             () = self.processes.gone() => NodeError::WardenIsGone,
             () = self.actors.ended() => NodeError::Actors { reason: "the root actor ended".to_owned() },
             failure = tasks::first_failure() => failure.into(),

@@ -68,7 +68,7 @@ pub struct Routes {
     links: Taker<RawStream>,
     relayed: Taker<RawStream>,
     hooks: Taker<RawStream>,
-    meetings: Taker<RawStream>,
+    peer_exchange: Taker<RawStream>,
     clients: Taker<ClientConnection>,
     entrants: OnceLock<Judge>,
     gossip: OnceLock<mpsc::Sender<GossipMessage>>,
@@ -104,8 +104,8 @@ impl Routes {
     }
 
     /// Takes streams of those who look for members.
-    pub fn to_meetings(&self, taker: impl Fn(RawStream) + Send + Sync + 'static) {
-        set(&self.meetings, Box::new(taker));
+    pub fn to_peer_exchange(&self, taker: impl Fn(RawStream) + Send + Sync + 'static) {
+        set(&self.peer_exchange, Box::new(taker));
     }
 
     /// Takes connections of clients.
@@ -140,7 +140,7 @@ impl Routes {
     pub(super) fn raw(&self, channel: u8, stream: RawStream) -> Option<RawStream> {
         let taker = match channel {
             LINK_CHANNEL => &self.links,
-            GOSSIP_CHANNEL => &self.meetings,
+            GOSSIP_CHANNEL => &self.peer_exchange,
             HOOK_CHANNEL => &self.hooks,
             _ => &self.relayed,
         };

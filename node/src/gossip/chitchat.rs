@@ -1,6 +1,7 @@
 //! Gossip by chitchat: scuttlebutt reconciliation with a phi-accrual failure detector.
 //!
-//! Each member spreads pairs of a node's key and what that node says of itself: its own, and those that it speaks for.
+//! Each node spreads key-value pairs of a node's key and that node's announcement: its own pair, and those of the nodes that
+//! it is the proxy of.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -9,15 +10,15 @@ use std::time::Duration;
 use chitchat::{ChitchatConfig, ChitchatHandle, ChitchatId, FailureDetectorConfig, NodeState, spawn_chitchat};
 use tokio::sync::watch;
 
-use super::spoken::{SPOKEN_MAX, Spoken};
-use super::wire::QuicWire;
-use super::{Company, GossipError, GossipSettings, Member};
+use super::proxy::{PROXIED_MAX, Proxied};
+use super::transport::GossipTransport;
+use super::{GossipError, GossipSettings, Member, MemberList};
 use crate::identity::KeyId;
 
-/// How long a deleted pair is remembered, and a dead member.
+/// How long a deleted pair is remembered, and how long a dead node is.
 const TOMBSTONE_LIFE: Duration = Duration::from_secs(600);
 const DEAD_MEMBER_LIFE: Duration = Duration::from_secs(3_600);
-/// A member's heartbeat is heard this often in a round: as question, as answer and through others.
+/// How often a node's heartbeat arrives in one round: in its request, in its answer, and through other nodes.
 const HEARTBEATS_PER_ROUND: u32 = 3;
 /// Heartbeats remembered for each member.
 const SAMPLES: usize = 100;
@@ -28,19 +29,19 @@ type Live = BTreeMap<ChitchatId, NodeState>;
 pub(super) struct Gossip(ChitchatHandle);
 
 impl Gossip {
-    /// `address`: where this node is, in numbers.
+    /// `address` is this node's advertised address, resolved.
     pub(super) async fn start(
         settings: &GossipSettings,
         address: SocketAddr,
-        wire: &QuicWire,
+        transport: &GossipTransport,
     ) -> Result<Self, GossipError> {
-        let said = vec![(settings.own.key.to_string(), settings.own.said.to_string())];
-        let handle = spawn_chitchat(configuration(settings, address), said, wire).await;
+        let pairs = vec![(settings.own.key.to_string(), settings.own.announcement.to_string())];
+        let handle = spawn_chitchat(configuration(settings, address), pairs, transport).await;
         handle.map(Self).map_err(|error| GossipError::Start { reason: error.to_string() })
     }
 
-    /// Begins to gossip with whoever is at this address.
-    pub(super) async fn greet(&self, address: &str) {
+    /// Starts a round of gossip with the node at this address.
+    pub(super) async fn gossip_with(&self, address: &str) {
         match tokio::net::lookup_host(address).await {
             // Fails only once gossip has ended.
             Ok(found) => found.for_each(|address| drop(self.0.gossip(address))),
@@ -48,30 +49,30 @@ impl Gossip {
         }
     }
 
-    /// Shows who is live until gossip stops.
-    pub(super) async fn hear(&self, company: &Company) {
+    /// Copies chitchat's live nodes into the member list, whenever they change.
+    pub(super) async fn follow_live_nodes(&self, member_list: &MemberList) {
         let mut live = self.0.chitchat().lock().await.live_nodes_watcher();
         while live.changed().await.is_ok() {
             let heard = live.borrow_and_update().clone();
-            company.see(|known| members(&heard, known));
-            crate::metrics::set_members_live(company.members().borrow().len());
+            member_list.update(|known| members(&heard, known));
+            crate::metrics::set_members_live(member_list.members().borrow().len());
         }
     }
 
-    /// Says what others say of themselves that this node speaks for.
-    pub(super) async fn speak(&self, mut spoken: watch::Receiver<Spoken>) {
-        let mut before = Spoken::default();
+    /// Keeps the announcements of proxied nodes in this node's gossip state.
+    pub(super) async fn announce_proxied(&self, mut proxied: watch::Receiver<Proxied>) {
+        let mut before = Proxied::default();
         loop {
-            let now = spoken.borrow_and_update().clone();
-            let say = |chitchat: &mut chitchat::Chitchat| {
+            let now = proxied.borrow_and_update().clone();
+            let update = |chitchat: &mut chitchat::Chitchat| {
                 let own = chitchat.self_node_state();
-                let new = now.iter().filter(|(key, said)| before.get(key) != Some(said));
-                new.for_each(|(key, said)| own.set(key, said));
+                let new = now.iter().filter(|(key, announcement)| before.get(key) != Some(announcement));
+                new.for_each(|(key, announcement)| own.set(key, announcement));
                 before.keys().filter(|key| !now.contains_key(key)).for_each(|key| own.delete(&key.to_string()));
             };
-            self.0.with_chitchat(say).await;
+            self.0.with_chitchat(update).await;
             before = now;
-            if spoken.changed().await.is_err() {
+            if proxied.changed().await.is_err() {
                 return;
             }
         }
@@ -90,21 +91,25 @@ impl Gossip {
     }
 }
 
-/// One member for each key that live nodes speak of: what it said last, and by itself if it can.
+/// One member for each key that live nodes announce. The highest counter wins; at equal counters, a node's own gossip wins
+/// over that of a proxy.
 fn members(live: &Live, known: &[Member]) -> Vec<Member> {
     let known: BTreeMap<KeyId, &Member> = known.iter().map(|member| (member.key, member)).collect();
     let mut newest: BTreeMap<KeyId, Member> = BTreeMap::new();
     for (id, state) in live {
-        for (key, said) in state.key_values().take(SPOKEN_MAX + 1) {
+        for (key, announcement) in state.key_values().take(PROXIED_MAX + 1) {
             let Some(key) = KeyId::parse(key) else { continue };
             // Each signature is verified once.
-            let before = known.get(&key).filter(|member| *member.said == *said).map(|member| Member::clone(member));
-            let Some(member) = before.or_else(|| Member::read(said)).filter(|member| member.key == key) else {
-                tracing::debug!(%key, "what a node did not say itself is ignored");
+            let before = known
+                .get(&key)
+                .filter(|member| *member.announcement == *announcement)
+                .map(|member| Member::clone(member));
+            let Some(member) = before.or_else(|| Member::read(announcement)).filter(|member| member.key == key) else {
+                tracing::debug!(%key, "an announcement without a valid signature of its node is ignored");
                 continue;
             };
-            let member = Member { is_told: *id.node_id != *key.to_string(), ..member };
-            let rank = |member: &Member| (member.counter, !member.is_told);
+            let member = Member { is_proxied: *id.node_id != *key.to_string(), ..member };
+            let rank = |member: &Member| (member.counter, !member.is_proxied);
             if newest.get(&key).is_none_or(|other| rank(other) < rank(&member)) {
                 newest.insert(key, member);
             }
@@ -113,7 +118,7 @@ fn members(live: &Live, known: &[Member]) -> Vec<Member> {
     newest.into_values().collect()
 }
 
-/// Without seeds: whom to look for is `seeking`'s.
+/// chitchat gets no seeds, because `discovery` contacts them.
 fn configuration(settings: &GossipSettings, address: SocketAddr) -> ChitchatConfig {
     let rounds = settings.suspect_after.as_secs_f64() / settings.interval.as_secs_f64();
     ChitchatConfig {

@@ -1,6 +1,7 @@
-//! What a node says of itself: where it is, what it is called, which version it runs. Signed by its key, with a number that
-//! rises: others pass it on, and can neither change it nor bring back an earlier one. So nobody sends a node's traffic
-//! elsewhere (R1).
+//! A node's announcement: its address, name and version, and a counter that rises with every start, all signed with its key.
+//!
+//! Other nodes pass announcements on. They can't change one, because of the signature, and can't replace a known one with an
+//! older one, because of the counter. So no node can redirect the traffic of another (R1).
 
 use std::sync::Arc;
 
@@ -9,8 +10,8 @@ use base64::engine::general_purpose::STANDARD_NO_PAD as BASE64;
 
 use crate::identity::{Credentials, IdentityError, KeyId, is_signed_by};
 
-/// Longer words are none.
-pub(super) const SAID_BYTES_MAX: usize = 1_024;
+/// A longer announcement is invalid.
+pub(super) const ANNOUNCEMENT_BYTES_MAX: usize = 1_024;
 
 /// A node of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,43 +20,43 @@ pub struct Member {
     pub key: KeyId,
     /// Its name.
     pub name: String,
-    /// Where its endpoint is dialled, `host:port`.
+    /// The address of its QUIC endpoint, `host:port`.
     pub address: String,
     /// The program's version.
     pub version: String,
-    /// Rises with every start of the node: the highest one holds.
+    /// Rises with every start of the node: the announcement with the highest counter wins.
     pub counter: u64,
-    /// All of this in its own words, as others pass them on.
-    pub said: Arc<str>,
-    /// Whether another node speaks for it, the one that tells it of the ledger.
-    pub is_told: bool,
+    /// The fields above as signed text, which other nodes pass on unchanged.
+    pub announcement: Arc<str>,
+    /// Whether a proxy announces it, because it does not gossip itself.
+    pub is_proxied: bool,
 }
 
 impl Member {
-    /// One that has said nothing yet.
+    /// A member with only a key, and no announcement yet.
     pub fn of(key: KeyId) -> Self {
         let (name, address, version) = Default::default();
-        Self { key, name, address, version, counter: 0, said: Arc::default(), is_told: false }
+        Self { key, name, address, version, counter: 0, announcement: Arc::default(), is_proxied: false }
     }
 
-    /// Has the owner of these credentials say it.
+    /// Creates the announcement, signed with the key of these credentials.
     ///
     /// # Errors
-    /// When its key is of another kind than those that the cluster certifies.
+    /// When the key is not of the type that the cluster certifies.
     pub fn signed(self, credentials: &Credentials) -> Result<Self, IdentityError> {
-        let signature = credentials.sign(&self.words())?;
+        let signature = credentials.sign(&self.signed_bytes())?;
         let (spki, signature) = (BASE64.encode(&credentials.own.spki), BASE64.encode(signature));
         let Self { name, address, version, counter, .. } = &self;
-        let said = format!("{counter} {address} {name} {version} {spki} {signature}").into();
-        Ok(Self { said, ..self })
+        let announcement = format!("{counter} {address} {name} {version} {spki} {signature}").into();
+        Ok(Self { announcement, ..self })
     }
 
-    /// Reads what a node said; `None` unless it did.
-    pub(crate) fn read(said: &str) -> Option<Self> {
-        if said.len() > SAID_BYTES_MAX {
+    /// Parses an announcement. `None` if it is malformed, or its signature is not valid.
+    pub(crate) fn read(announcement: &str) -> Option<Self> {
+        if announcement.len() > ANNOUNCEMENT_BYTES_MAX {
             return None;
         }
-        let parts: Vec<&str> = said.split(' ').collect();
+        let parts: Vec<&str> = announcement.split(' ').collect();
         let [counter, address, name, version, spki, signature] = parts[..] else { return None };
         let (spki, signature) = (BASE64.decode(spki).ok()?, BASE64.decode(signature).ok()?);
         let member = Self {
@@ -63,13 +64,13 @@ impl Member {
             address: address.to_owned(),
             version: version.to_owned(),
             counter: counter.parse().ok()?,
-            said: said.into(),
+            announcement: announcement.into(),
             ..Self::of(KeyId::of_spki(&spki))
         };
-        is_signed_by(member.key, &spki, &member.words(), &signature).then_some(member)
+        is_signed_by(member.key, &spki, &member.signed_bytes(), &signature).then_some(member)
     }
 
-    fn words(&self) -> Vec<u8> {
+    fn signed_bytes(&self) -> Vec<u8> {
         let Self { name, address, version, counter, .. } = self;
         format!("quorla node {counter} {address} {name} {version}").into_bytes()
     }
@@ -82,19 +83,19 @@ mod tests {
     use crate::identity::{Credentials, write_dev_cluster};
 
     #[test]
-    fn what_a_node_says_is_its_own_and_can_not_be_changed() {
+    fn a_changed_announcement_is_rejected() {
         let root = tempfile::tempdir().unwrap();
         let cluster = write_dev_cluster(root.path(), &["n1"], &[], SystemClock.wall_ms()).unwrap();
         let credentials = Credentials::load(&cluster.nodes[0].files).unwrap();
         let (name, address, version) = ("n1".to_owned(), "10.0.0.1:7710".to_owned(), "0.1.0".to_owned());
         let member = Member { name, address, version, counter: 7, ..Member::of(cluster.nodes[0].key) };
         let member = member.signed(&credentials).unwrap();
-        assert_eq!(Member::read(&member.said), Some(member.clone()));
+        assert_eq!(Member::read(&member.announcement), Some(member.clone()));
         for (from, to) in [("7 ", "8 "), ("10.0.0.1", "10.0.0.9"), ("n1", "n2"), (" ", "  "), ("7 ", "")] {
-            assert_eq!(Member::read(&member.said.replacen(from, to, 1)), None, "{from:?} as {to:?}");
+            assert_eq!(Member::read(&member.announcement.replacen(from, to, 1)), None, "{from:?} as {to:?}");
         }
-        assert_eq!(Member::read(&format!("{} more", member.said)), None);
+        assert_eq!(Member::read(&format!("{} more", member.announcement)), None);
         let other = Member { key: KeyId([7; 32]), ..member };
-        assert_ne!(Member::read(&other.said), Some(other), "a key is known by its words");
+        assert_ne!(Member::read(&other.announcement), Some(other), "the key comes from the announcement");
     }
 }

@@ -46,7 +46,7 @@ impl RemoteLedger {
     }
 
     async fn listen_to(&self, member: &Peer) -> Result<(), AskError> {
-        let follow = Question::Follow(self.shared.company.own().said.to_string());
+        let follow = Question::Follow(self.shared.member_list.own().announcement.to_string());
         let opened = timeout(SILENCE_MAX, self.open(member, &follow)).await;
         let mut duplex = opened.map_err(|_| AskError::Unanswered)??;
         let mut until = Instant::now() + SILENCE_MAX;
@@ -88,9 +88,9 @@ impl RemoteLedger {
             let _ = teller.wait_for(Option::is_none).await;
             if timeout(LOST_AFTER, teller.wait_for(Option::is_some)).await.is_err() {
                 // Whoever was there may be elsewhere.
-                self.shared.company.told(&[]);
+                self.shared.member_list.replace_from(&[]);
                 tokio::select! {
-                    () = self.shared.company.seek() => {}
+                    () = self.shared.member_list.discover() => {}
                     _ = teller.wait_for(Option::is_some) => {}
                 }
             }
@@ -103,8 +103,8 @@ impl RemoteLedger {
     pub(super) fn candidates(&self) -> Vec<Peer> {
         let (teller, lost) = (self.shared.teller.borrow().clone(), self.shared.lost.load(Ordering::Relaxed));
         let candidates =
-            order(&self.shared.status.borrow(), lost, &self.shared.company.members().borrow(), rand::random());
-        let others = candidates.into_iter().filter(|peer| peer.node_key != self.shared.company.own().key.0);
+            order(&self.shared.status.borrow(), lost, &self.shared.member_list.members().borrow(), rand::random());
+        let others = candidates.into_iter().filter(|peer| peer.node_key != self.shared.member_list.own().key.0);
         let others = others.filter(|peer| teller.as_ref().is_none_or(|teller| teller.node_key != peer.node_key));
         teller.clone().into_iter().chain(others).collect()
     }

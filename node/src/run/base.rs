@@ -82,7 +82,7 @@ impl Base {
     /// other with the past.
     pub(super) fn hold(&self, storage: Arc<Storage>, consensus: Consensus) -> watch::Receiver<bool> {
         let Self { network, room, trust, attempts, .. } = self;
-        let (members, link) = (network.company.members(), network.link.clone());
+        let (members, link) = (network.member_list.members(), network.link.clone());
         let (kept, about) = ((room.clone(), trust.clone()), network.about(&self.config));
         let dispatch = Dispatch::new(consensus.clone(), members, link, attempts.clone(), kept, about);
         self.tasks.supervise("client wake-ups", dispatch.clone().follow());
@@ -130,7 +130,7 @@ impl Base {
         self.network.metrics.show_queues(move || source.inspect(totals));
         let report = Report {
             source: self.source.clone(),
-            members: self.network.company.members(),
+            members: self.network.member_list.members(),
             gate: self.gate.clone(),
             room: self.room.clone(),
             readiness: self.network.readiness.clone(),
@@ -147,7 +147,7 @@ impl Base {
         let tasks = self.tasks.clone();
         let holding = self.holding.subscribe();
         let source = self.source.clone();
-        let company = self.network.company.clone();
+        let member_list = self.network.member_list.clone();
         self.network.endpoint.routes().to_actors(move |NodeStream { from, channel, duplex, .. }| match channel {
             Channel::OUTPUT => drop(tasks.spawn_for_request(output.clone().serve(duplex))),
             // Only nodes with the ledger check who may type, so streams from other nodes are dropped.
@@ -161,7 +161,7 @@ impl Base {
             Channel::WORKER => {
                 if let Some(Holding { consensus, dispatch, is_current, .. }) = holding.borrow().clone() {
                     let teller =
-                        Teller { consensus, closing: dispatch.closing(), company: company.clone(), is_current };
+                        Teller { consensus, closing: dispatch.closing(), member_list: member_list.clone(), is_current };
                     tasks.spawn_for_request(teller.serve(PeerCertificate::clone(&from), duplex));
                 }
             }

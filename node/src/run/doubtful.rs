@@ -90,13 +90,13 @@ impl Network {
         if let Err(error) = owner::doubt(&config.node.data_dir, self.owner()) {
             tracing::error!(%error, "the next start will not know that another process ran with the keys of this node");
         }
-        NodeError::Twin { name: self.own.name.clone(), address }
+        NodeError::DuplicateKey { name: self.own.name.clone(), address }
     }
 
     /// Returns after the time in which any member with a leader would have answered.
     async fn finds_nobody(&self) {
         sleep(LOOKS_FOR).await;
-        let is_met = self.company.members().borrow().iter().any(|member| member.key != self.own.key);
+        let is_met = self.member_list.members().borrow().iter().any(|member| member.key != self.own.key);
         if is_met {
             sleep(WAITS_FOR).await;
         }

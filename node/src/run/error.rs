@@ -52,7 +52,7 @@ pub enum NodeError {
     },
     /// Another process has this node's key, and both would vote as one (R1).
     #[error("run the node: another process runs with the keys of {name}, at {address}")]
-    Twin {
+    DuplicateKey {
         /// This node.
         name: String,
         /// Where the other process is.
@@ -91,7 +91,7 @@ impl NodeError {
             },
             Self::Output { .. } => "storage_unusable",
             Self::Found { .. } => "found_failed",
-            Self::Twin { .. } => "keys_in_use",
+            Self::DuplicateKey { .. } => "keys_in_use",
             Self::Fatal(Fatal::LetGo) => "data_dir_let_go",
             Self::Fatal(Fatal::Lost { .. }) => "data_dir_lost_entries",
             Self::Fatal(_) | Self::Task(_) => "node_cannot_go_on",
@@ -123,7 +123,7 @@ impl NodeError {
             Self::Consensus(StartError::OtherNode { .. }) => {
                 Some("Put each node's own data directory back in its place, then start the nodes: nothing is lost.")
             }
-            Self::Twin { .. } => Some(
+            Self::DuplicateKey { .. } => Some(
                 "Stop one of the two. To make a cloned machine a node of its own, move its keys/ and its data directory away, \
                  and start it with --join and a new token.",
             ),

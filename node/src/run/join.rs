@@ -23,7 +23,7 @@ pub(super) async fn ask(
     storage: StorageId,
     tell: impl Fn(&str),
 ) -> Option<Admission> {
-    let mut members = network.company.members();
+    let mut members = network.member_list.members();
     let asking = async {
         loop {
             members.mark_unchanged();
@@ -37,7 +37,7 @@ pub(super) async fn ask(
     };
     tokio::select! {
         answer = asking => answer,
-        () = network.company.seek() => unreachable!("it goes on for ever"),
+        () = network.member_list.discover() => unreachable!("it goes on for ever"),
     }
 }
 
@@ -50,7 +50,7 @@ pub(super) async fn ask_once(
 ) -> Result<Option<Admission>, String> {
     let nobody = if network.endpoint.is_shut_out() { REMOVED } else { NOBODY_SEEN };
     let mut last = nobody.to_owned();
-    let seen = network.company.members().borrow().clone();
+    let seen = network.member_list.members().borrow().clone();
     let others = seen.iter().filter(|member| member.key != network.own.key).cloned().collect();
     for member in in_turn(others, seeds, is_first) {
         let peer = Peer { raft_id: 0, node_key: member.key.0, address: member.address.clone() };

@@ -15,7 +15,7 @@ use crate::{
     config::Config,
     endpoint::{Endpoint, NodeStream, Routes},
     front::Front,
-    gossip::{Company, Member},
+    gossip::{Member, MemberList},
     http::{self, ConsoleGate, Gate, HttpServer, Readiness},
     identity::Credentials,
     link::{ClusterLink, Inspection},
@@ -34,7 +34,7 @@ pub(super) struct Network {
     pub(super) own: Member,
     pub(super) endpoint: Endpoint,
     pub(super) transport: QuicTransport,
-    pub(super) company: Company,
+    pub(super) member_list: MemberList,
     pub(super) link: ClusterLink,
     pub(super) http: HttpServer,
     /// Opened with the client plane.
@@ -68,9 +68,9 @@ impl Network {
         let answers = http::routes(operators, gateway, answer::nouns).merge((options.console)(config, gate));
         let http = HttpServer::start(&parts::http_settings(config), answers).await?;
         let book = PeerBook::beside(&config.node.data_dir);
-        let company =
-            Company::start(parts::gossip_settings(config, &endpoint, book.clone())?, endpoint.clone()).await?;
-        let own = company.own().clone();
+        let member_list =
+            MemberList::start(parts::gossip_settings(config, &endpoint, book.clone())?, endpoint.clone()).await?;
+        let own = member_list.own().clone();
         let about = Inspection {
             name: own.name.clone(),
             version: own.version.clone(),
@@ -79,7 +79,7 @@ impl Network {
         };
         let link = ClusterLink::start(endpoint.clone(), about).await?;
         let transport = QuicTransport::new(endpoint.clone(), book);
-        Ok(Self { credentials, own, endpoint, transport, company, link, http, front, metrics, readiness })
+        Ok(Self { credentials, own, endpoint, transport, member_list, link, http, front, metrics, readiness })
     }
 
     pub(super) fn listening(&self) -> Listening {
@@ -186,13 +186,13 @@ impl Network {
             let replica = Arc::new(ConsensusReplica::new(consensus.clone(), transport, Arc::new(SystemClock)));
             return (Source::Here(consensus.clone()), Arc::clone(&replica) as _, replica);
         }
-        let remote = RemoteLedger::new(self.transport.clone(), self.company.clone(), GROUP);
+        let remote = RemoteLedger::new(self.transport.clone(), self.member_list.clone(), GROUP);
         (Source::There(remote.clone()), Arc::new(remote.clone()), Arc::new(remote))
     }
 
     /// Closes everything that it opened.
     pub(super) async fn stop(&self) {
-        self.company.stop().await;
+        self.member_list.stop().await;
         self.link.stop().await;
         self.http.stop().await;
         self.endpoint.close().await;
@@ -203,7 +203,7 @@ impl Network {
         let settings = parts::group_settings(config, Arc::clone(&storage), &self.own);
         let transport = Arc::new(self.transport.clone());
         let consensus = Consensus::start(settings, transport, Arc::new(SystemClock)).await?;
-        self.company.gossip().await?;
+        self.member_list.gossip().await?;
         admit_wanted(&consensus);
         let taker = consensus.clone();
         let runtime = tokio::runtime::Handle::current();

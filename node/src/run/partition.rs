@@ -14,7 +14,7 @@ impl Node {
         let (endpoint, trust, span) = (network.endpoint.clone(), self.base.trust.clone(), 2 * (lease.ttl + lease.skew));
         let status = self.base.source.status().borrow().clone();
         let members = status.members().map(|peer| KeyId(peer.node_key));
-        let seen = network.company.members().borrow().clone();
+        let seen = network.member_list.members().borrow().clone();
         let all = members.chain(seen.iter().map(|member| member.key));
         let peers: BTreeSet<KeyId> = all.filter(|key| *key != network.own.key).collect();
         tracing::warn!(seconds = span.as_secs(), "this node is cut off from its peers for a drill");

@@ -38,7 +38,7 @@ impl Standing {
             consensus,
             source: base.source.clone(),
             endpoint: network.endpoint.clone(),
-            members: network.company.members(),
+            members: network.member_list.members(),
             seeds: base.config.cluster.seeds.clone(),
             readiness: network.readiness.clone(),
         }

@@ -1,16 +1,16 @@
-//! Members find each other through one seed, see what each says of itself, and notice who left. Who does not gossip is seen
-//! through a member, and leads others to the members.
+//! Nodes find each other through one seed, see each other's announcements, and notice when a node leaves. A node that does not
+//! gossip is announced by a proxy, and can be a seed.
 
 use std::time::Duration;
 
 use quorla_node::endpoint::{Endpoint, Traffic};
-use quorla_node::gossip::{Company, GossipSettings, Member};
+use quorla_node::gossip::{GossipSettings, Member, MemberList};
 use quorla_node::identity::KeyId;
 use quorla_node::peers::PeerBook;
 
 use crate::rig::{Rig, soon};
 
-async fn company(endpoint: &Endpoint, seeds: &[String]) -> Company {
+async fn member_list(endpoint: &Endpoint, seeds: &[String]) -> MemberList {
     let own = Member {
         name: endpoint.own().name.clone(),
         address: address(endpoint),
@@ -27,24 +27,24 @@ async fn company(endpoint: &Endpoint, seeds: &[String]) -> Company {
         interval: Duration::from_millis(50),
         suspect_after: Duration::from_millis(500),
     };
-    Company::start(settings, endpoint.clone()).await.unwrap()
+    MemberList::start(settings, endpoint.clone()).await.unwrap()
 }
 
-async fn member(endpoint: &Endpoint, seeds: &[String]) -> Company {
-    let company = company(endpoint, seeds).await;
-    company.gossip().await.unwrap();
-    company
+async fn member(endpoint: &Endpoint, seeds: &[String]) -> MemberList {
+    let member_list = member_list(endpoint, seeds).await;
+    member_list.gossip().await.unwrap();
+    member_list
 }
 
 fn address(endpoint: &Endpoint) -> String {
     endpoint.local_addr().unwrap().to_string()
 }
 
-async fn sees(company: &Company, keys: &[KeyId]) {
+async fn sees(member_list: &MemberList, keys: &[KeyId]) {
     let has_all = |seen: &std::sync::Arc<Vec<Member>>| {
         seen.len() == keys.len() && keys.iter().all(|key| seen.iter().any(|member| member.key == *key))
     };
-    soon(company.members().wait_for(has_all)).await.unwrap();
+    soon(member_list.members().wait_for(has_all)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,35 +56,35 @@ async fn three_members_converge_and_one_that_leaves_is_missed() {
     for endpoint in &endpoints {
         members.push(member(endpoint, &seeds).await);
     }
-    for company in &members {
-        sees(company, &keys).await;
+    for member_list in &members {
+        sees(member_list, &keys).await;
     }
     let seen = members[2].members().borrow().clone();
     let first = seen.iter().find(|member| member.key == keys[0]).unwrap();
     assert_eq!((first.name.as_str(), first.version.as_str()), ("n1", "0.1.0"));
     members[0].stop().await;
     endpoints[0].close().await;
-    for company in &members[1..] {
-        sees(company, &keys[1..]).await;
+    for member_list in &members[1..] {
+        sees(member_list, &keys[1..]).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_does_not_gossip_is_seen_by_all_while_a_member_speaks_for_it() {
+async fn a_node_without_gossip_is_seen_by_all_while_a_proxy_announces_it() {
     let rig = Rig::new();
     let [first, second, third] = [rig.endpoint(0), rig.endpoint(1), rig.endpoint(2)];
     let keys = [0, 1, 2].map(|place| rig.key(place));
-    let (speaker, other) = (member(&first, &[]).await, member(&second, &[address(&first)]).await);
-    let silent = company(&third, &[]).await;
-    let former = speaker.speak_for(silent.own().clone());
+    let (proxy, other) = (member(&first, &[]).await, member(&second, &[address(&first)]).await);
+    let silent = member_list(&third, &[]).await;
+    let former = proxy.announce_as_proxy(silent.own().clone());
     sees(&other, &keys).await;
-    let again = Member { said: (*silent.own().said).into(), ..silent.own().clone() };
-    let voice = speaker.speak_for(again);
+    let again = Member { announcement: (*silent.own().announcement).into(), ..silent.own().clone() };
+    let guard = proxy.announce_as_proxy(again);
     drop(former);
     let seen = other.members().borrow().clone();
-    let told = seen.iter().find(|member| member.is_told).expect("the node has come again before it went");
-    assert_eq!((told.key, &told.address), (keys[2], &silent.own().address));
-    drop(voice);
+    let proxied = seen.iter().find(|member| member.is_proxied).expect("the node has come again before it went");
+    assert_eq!((proxied.key, &proxied.address), (keys[2], &silent.own().address));
+    drop(guard);
     sees(&other, &keys[..2]).await;
 }
 
@@ -92,23 +92,23 @@ async fn who_does_not_gossip_is_seen_by_all_while_a_member_speaks_for_it() {
 async fn members_that_know_only_a_node_without_gossip_find_each_other_by_it() {
     let rig = Rig::new();
     let [first, second, third] = [rig.endpoint(0), rig.endpoint(1), rig.endpoint(2)];
-    let silent = company(&third, &[]).await;
+    let silent = member_list(&third, &[]).await;
     let seeds = [address(&third)];
     let (one, other) = (member(&first, &seeds).await, member(&second, &seeds).await);
-    for company in [&one, &other, &silent] {
-        sees(company, &[rig.key(0), rig.key(1)]).await;
+    for member_list in [&one, &other, &silent] {
+        sees(member_list, &[rig.key(0), rig.key(1)]).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_starts_with_the_key_of_a_node_that_runs_hears_so_and_leaves_it_alone() {
+async fn a_starting_duplicate_finds_the_original_and_does_not_disturb_it() {
     let rig = Rig::new();
     let [first, second, clone] = [rig.endpoint(0), rig.endpoint(1), rig.endpoint(0)];
     let (original, other) = (member(&first, &[]).await, member(&second, &[address(&first)]).await);
     sees(&other, &[rig.key(0), rig.key(1)]).await;
-    let starting = company(&clone, &[address(&second)]).await;
-    assert_eq!(soon(starting.look_for_twin()).await, Some(address(&first)), "another member sees it there");
-    assert_eq!(soon(original.look_for_twin()).await, None);
+    let starting = member_list(&clone, &[address(&second)]).await;
+    assert_eq!(soon(starting.look_for_duplicate()).await, Some(address(&first)), "another member sees it there");
+    assert_eq!(soon(original.look_for_duplicate()).await, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -116,9 +116,9 @@ async fn two_that_run_with_one_key_hear_of_each_other() {
     let rig = Rig::new();
     let [first, second, clone] = [rig.endpoint(0), rig.endpoint(1), rig.endpoint(0)];
     let (_between, seeds) = (member(&second, &[]).await, [address(&second)]);
-    let (original, twin) = (member(&first, &seeds).await, member(&clone, &seeds).await);
-    assert_eq!(soon(original.twin()).await, address(&clone));
-    assert_eq!(soon(twin.twin()).await, address(&first));
+    let (original, duplicate) = (member(&first, &seeds).await, member(&clone, &seeds).await);
+    assert_eq!(soon(original.duplicate()).await, address(&clone));
+    assert_eq!(soon(duplicate.duplicate()).await, address(&first));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -129,9 +129,9 @@ async fn a_newer_announcement_closes_the_connection_to_the_old_address() {
     places.sort_by_key(|place| place.local_addr().unwrap().port());
     let (first, [old, new]) = (rig.endpoint(0), places);
     let listener = member(&first, &[]).await;
-    let _before = listener.speak_for(company(&old, &[]).await.own().clone());
+    let _before = listener.announce_as_proxy(member_list(&old, &[]).await.own().clone());
     sees(&listener, &[rig.key(0), rig.key(1)]).await;
     let connection = soon(first.connect(&crate::rig::address(&old), Traffic::Control)).await.unwrap();
-    let _after = listener.speak_for(company(&new, &[]).await.own().clone());
+    let _after = listener.announce_as_proxy(member_list(&new, &[]).await.own().clone());
     assert_eq!(soon(connection.closed()).await, quinn::ConnectionError::LocallyClosed);
 }

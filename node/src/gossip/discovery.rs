@@ -1,32 +1,32 @@
-//! Looks for members that are missed: at the configured seeds, and where peers were in earlier days.
+//! Looks for nodes that are not in the member list: at the configured seeds, and at former addresses from the peer book.
 //!
-//! Names are resolved anew each time, for as long as a node looks: a cluster whose nodes all came back under other addresses
-//! finds itself by the names, and where the seeds are out of date by whoever stayed.
+//! Host names are resolved again in every round. So nodes that all restart with new addresses find each other by name. If the
+//! seeds are out of date, they find each other through any node that kept its address.
 
 use futures::future::join_all;
 use rand::seq::IteratorRandom as _;
 
-use super::{Company, GossipSettings, Member, Members};
+use super::{GossipSettings, Member, MemberList, Members};
 use crate::identity::KeyId;
 
-/// Addresses out of the book that are tried in one round, beside all seeds.
+/// How many addresses from the peer book are tried in one round, in addition to the seeds.
 const REMEMBERED_MAX: usize = 8;
-/// Rounds of gossip between two looks of a node that sees others.
-const ROUNDS_IN_COMPANY: u32 = 10;
+/// Gossip intervals between two rounds of discovery, once this node sees another node.
+const INTERVALS_WHEN_CONNECTED: u32 = 10;
 
-impl Company {
-    /// Looks again and again. Never returns.
-    pub async fn seek(&self) {
+impl MemberList {
+    /// Repeats discovery. Never returns.
+    pub async fn discover(&self) {
         let GossipSettings { own, interval, .. } = &self.shared.settings;
         loop {
-            self.look_around().await;
+            self.discover_once().await;
             let is_alone = self.members().borrow().iter().all(|member| member.key == own.key);
-            tokio::time::sleep(*interval * if is_alone { 1 } else { ROUNDS_IN_COMPANY }).await;
+            tokio::time::sleep(*interval * if is_alone { 1 } else { INTERVALS_WHEN_CONNECTED }).await;
         }
     }
 
     /// Asks the seeds and former addresses of members once.
-    pub(super) async fn look_around(&self) {
+    pub(super) async fn discover_once(&self) {
         let GossipSettings { seeds, book, .. } = &self.shared.settings;
         let live = Members::clone(&self.members().borrow());
         let remembered = remembered(&book.everybody(), &live);
@@ -37,7 +37,7 @@ impl Company {
 
     async fn ask(&self, address: &str) {
         match tokio::net::lookup_host(address).await {
-            Ok(found) => drop(join_all(found.map(|address| self.meet(address))).await),
+            Ok(found) => drop(join_all(found.map(|address| self.discover_at(address))).await),
             Err(error) => tracing::debug!(%address, %error, "a seed or former peer is not resolved"),
         }
     }

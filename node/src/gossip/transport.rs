@@ -1,7 +1,7 @@
 //! chitchat's messages over the node's endpoint: one unidirectional stream each, on the bulk connection.
 //!
-//! A message to somebody who does not answer is lost, as gossip may be; it never holds up the round. What is being
-//! sent at once is bounded.
+//! A message to a node that does not answer is lost, which gossip tolerates; it never delays the round. If too many messages
+//! are being sent at once, further ones are dropped.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,19 +15,19 @@ use crate::endpoint::{Endpoint, GOSSIP_CHANNEL, GossipMessage};
 use crate::frames::StreamHeader;
 use crate::tasks::Tasks;
 
-/// Messages that wait to be read, and messages that are being sent.
+/// The most messages that wait to be read, and the most that are being sent.
 const QUEUED_MAX: usize = 256;
 const SENDING_MAX: usize = 32;
 
-/// Opens the one socket of this node.
-pub(super) struct QuicWire {
+/// chitchat's transport. Its socket can be opened only once.
+pub(super) struct GossipTransport {
     endpoint: Endpoint,
     incoming: Mutex<Option<mpsc::Receiver<GossipMessage>>>,
     tasks: Tasks,
 }
 
-impl QuicWire {
-    /// Routes the endpoint's gossip messages here. Once for each endpoint. Stopping `tasks` cancels all sends.
+impl GossipTransport {
+    /// Routes the endpoint's gossip messages here. Call it once for each endpoint. Stopping `tasks` cancels all sends.
     pub(super) fn new(endpoint: Endpoint, tasks: Tasks) -> Self {
         let (queue, incoming) = mpsc::channel(QUEUED_MAX);
         endpoint.routes().to_gossip(queue);
@@ -36,11 +36,11 @@ impl QuicWire {
 }
 
 #[async_trait]
-impl Transport for QuicWire {
+impl Transport for GossipTransport {
     async fn open(&self, listen: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
         let incoming = self.incoming.lock().unwrap_or_else(PoisonError::into_inner).take();
         let incoming = incoming.ok_or_else(|| anyhow::anyhow!("{listen} is open already"))?;
-        Ok(Box::new(QuicSocket {
+        Ok(Box::new(GossipSocket {
             endpoint: self.endpoint.clone(),
             incoming,
             sending: Arc::new(Semaphore::new(SENDING_MAX)),
@@ -49,7 +49,7 @@ impl Transport for QuicWire {
     }
 }
 
-struct QuicSocket {
+struct GossipSocket {
     endpoint: Endpoint,
     incoming: mpsc::Receiver<GossipMessage>,
     sending: Arc<Semaphore>,
@@ -57,7 +57,7 @@ struct QuicSocket {
 }
 
 #[async_trait]
-impl Socket for QuicSocket {
+impl Socket for GossipSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         let Ok(permit) = self.sending.clone().try_acquire_owned() else {
             return Ok(());

@@ -1,5 +1,5 @@
 //! Data that released versions stored opens completely: today's program shows all of it as the released one did, and
-//! continues with it (R28). The released program can read it afterwards, as long as no format was raised.
+//! continues with it (R28). The program of that release can read it afterwards, as long as no newer feature was used.
 //!
 //! Retention would delete most of it after a week, and its certificates end after 90 days. So nodes and commands run with the
 //! clock of the day on which it was stored.
@@ -13,11 +13,12 @@ use futures::StreamExt as _;
 use openraft::storage::{RaftLogReader as _, RaftStateMachine as _};
 use quorla_consensus::stores::{StateStore, open_for_suite, open_group};
 use quorla_consensus::{DataDirectory, GroupId, Storage};
+use quorla_tests::eventually::eventually_holds;
 use quorla_tests::held_clock::HeldClock;
 use quorla_tests::machines::Machines;
 use quorla_tests::released::{Release, Shown};
 use quorla_tests::trial::program;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Fields whose values change with each query or version. Only their presence is checked.
 const OF_THE_MOMENT: &[&str] = &[
@@ -43,7 +44,7 @@ const NODE: &[&str] = &[
     "--set=resources.slots=8",
 ];
 const COMMANDS_AT_ONCE: usize = 4;
-/// `make stored` names a folder of `tests/released/` with it, and the program of a release.
+/// `make stored` sets it to the folder of a new release.
 const KEEP_IN: &str = "QUORLA_KEEP_STORED_IN";
 
 /// A machine with that node's keys, and everything at that time. `None` where the clock can't be held.
@@ -104,7 +105,6 @@ fn missing(place: &str, then: &Value, now: &Value) -> Vec<String> {
 #[tokio::test]
 async fn a_released_nodes_directory_opens_completely_and_the_released_program_reads_it_afterwards() {
     let today = program();
-    let released = Release::newest_program();
     for release in Release::all() {
         let Some(mut machines) = machine_of(&release) else { return };
         machines.start(0, NODE).await;
@@ -113,18 +113,39 @@ async fn a_released_nodes_directory_opens_completely_and_the_released_program_re
         let job = machines.run(&["job", "submit", "-o", "id", "--", "echo", "new"]).await.done();
         machines.run(&["job", "wait", &job]).await.done();
 
-        let Some(released) = &released else { continue };
-        machines.program.clone_from(released);
-        all_is_there(&machines, &release.shown()).await;
-        machines.stop_node(0).await;
-        machines.start(0, NODE).await;
-        for program in [released, &today] {
-            machines.program.clone_from(program);
+        if let Some(released) = release.program() {
+            // The released command line asks today's node, and then today's command line asks the released node.
+            machines.program = released;
+            all_is_there(&machines, &release.shown()).await;
+            machines.stop_node(0).await;
+            machines.start(0, NODE).await;
+            machines.program.clone_from(&today);
             all_is_there(&machines, &release.shown()).await;
             assert_eq!(machines.run(&["job", "logs", &job]).await.done(), "new");
         }
         machines.stop().await;
     }
+}
+
+#[tokio::test]
+async fn secrets_definitions_questions_and_the_audit_log_of_a_release_can_still_be_used() {
+    let release = Release::named("0.2.0");
+    let Some(mut machines) = machine_of(&release) else { return };
+    machines.start(0, NODE).await;
+    log_in(&machines, &release).await;
+    let run = async |arguments: &[&str]| machines.run(arguments).await.done();
+
+    run(&["job", "run", "--secret", "DB=db", "--", "sh", "-c", "test $DB = not-a-real-password"]).await;
+    let build = run(&["definition", "run", "build", "7", "--wait", "-o", "id"]).await;
+    assert_eq!(run(&["job", "logs", &build]).await, "7");
+    run(&["agent", "rollback", "visit/ann", "2"]).await;
+    let state: Value = serde_json::from_str(&run(&["agent", "state", "visit/ann"]).await).unwrap();
+    assert_eq!(state, json!({ "seen": ["a", "b"] }));
+    run(&["job", "answer", "asks", "yes"]).await;
+    eventually_holds("the answer has woken the job", async || everything::phase(&machines, "asks").await.is_null())
+        .await;
+    run(&["audit", "verify"]).await;
+    machines.stop().await;
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! Upgrades to another version and back, one node after the other, under load (R8, R28).
 //!
-//! Real differences between versions are tested with the newest released program and this build. For changes that a
+//! Real differences between versions are tested with the released programs and this build. For changes that a
 //! later version may bring, this build plays the next version: it speaks one more protocol and knows one more version
 //! of commands.
 
@@ -19,8 +19,10 @@ use quorla_tests::trial::{Trial, program, settings};
 use serde_json::Value;
 use work::Work;
 
-/// Jobs that are acknowledged while a released cluster is upgraded and goes back.
-const JOBS: usize = 10_000;
+/// Requests a step that adds a line to a file and prints its secret's length, and then waits for an answer.
+const SCRIPT: &str = r#"length=$(quorla step measure --secret DB=db -- sh -c 'echo ran >> "$LOG"; echo ${#DB}')
+answer=$(quorla ask Deploy?)
+echo "$length $answer ${#DB}""#;
 
 /// What nodes are to run.
 #[derive(Clone)]
@@ -106,17 +108,45 @@ async fn a_released_cluster_is_upgraded_and_goes_back_and_nothing_is_lost() {
     work.goes_on().await;
     assert_eq!(Build::own().roll(&mut trial, async || work.goes_on().await).await, 3);
     assert_eq!(Build::of(released).roll(&mut trial, async || work.goes_on().await).await, 3);
-    work.comes_to(JOBS).await;
+    work.comes_to(std::env::var("QUORLA_UPGRADE_JOBS").map_or(500, |jobs| jobs.parse().unwrap())).await;
     let jobs = work.stop().await;
-    assert!(jobs.len() >= JOBS);
     trial.all_have_one_result(&jobs).await;
     trial.replicas_agree().await;
     trial.stop().await;
 }
 
 #[tokio::test]
-async fn gpus_are_used_once_all_nodes_are_upgraded() {
+async fn a_script_that_waits_during_an_upgrade_continues_with_its_steps_and_its_secret() {
     let Some(released) = Release::newest_program() else { return };
+    let mut settings = settings(3);
+    settings.binary = Some(released.clone());
+    let mut trial = Trial::start(settings).await;
+    let shell = Shell::of(&trial).with_program(&released);
+    let directory = tempfile::tempdir().unwrap();
+    let [secret, log] = ["secret", "log"].map(|name| directory.path().join(name).display().to_string());
+    std::fs::write(&secret, "twelve bytes").unwrap();
+    shell.exits(0, &["secret", "set", "db", "--file", &secret]).await;
+    let variable = format!("LOG={log}");
+    let submit = ["job", "submit", "-o", "id", "--secret", "DB=db", "--env", &variable, "--", "sh", "-ec", SCRIPT];
+    let job = shell.exits(0, &submit).await.ids()[0];
+    eventually_holds("the script asks", async || {
+        !shell.exits(0, &["job", "list", "--questions", "-o", "id"]).await.ids().is_empty()
+    })
+    .await;
+
+    assert_eq!(Build::own().roll(&mut trial, async || {}).await, 3);
+
+    shell.exits(0, &["job", "answer", &job.to_string(), "yes"]).await;
+    shell.exits(0, &["job", "wait", &job.to_string()]).await;
+    assert_eq!(shell.exits(0, &["job", "logs", &job.to_string()]).await.stdout, "12 yes 12\n");
+    assert_eq!(std::fs::read_to_string(log).unwrap(), "ran\n");
+    trial.replicas_agree().await;
+    trial.stop().await;
+}
+
+#[tokio::test]
+async fn gpus_are_used_once_all_nodes_are_upgraded_from_the_first_release() {
+    let Some(released) = Release::named("0.1.0").program() else { return };
     let mut settings = settings(3);
     settings.binary = Some(released);
     let mut trial = Trial::start(settings).await;

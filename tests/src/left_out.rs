@@ -22,7 +22,7 @@ pub enum Needs {
     Python,
     /// curl 7.82 or newer, which knows `--json`.
     Curl,
-    /// To run the newest released program, which is for x86-64 and glibc, and packed with xz.
+    /// The program of a release, which `make released` builds.
     Released,
     /// To hold the wall clock of a program: x86-64, a C compiler, and a kernel that lets its vDSO be changed.
     Clock,

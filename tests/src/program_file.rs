@@ -1,4 +1,4 @@
-//! Executable files that tests write: wrapper scripts, programs of jobs, and the released program.
+//! Executable files that tests write: wrapper scripts, and programs of jobs.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;

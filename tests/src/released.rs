@@ -1,13 +1,14 @@
 //! What released versions left in `tests/released/`: a folder for each, with the files that CONTRIBUTING.md lists.
 
-use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Map, Value};
 
 use crate::left_out::{Needs, leave_out};
-use crate::program_file::write_program;
+
+/// Names the directory with the released programs, each as `VERSION/quorla`. `make released` builds them.
+const PROGRAMS: &str = "QUORLA_TESTS_RELEASED";
 
 /// Commands, each with what it printed with `-o json`.
 pub type Shown = Map<String, Value>;
@@ -24,13 +25,19 @@ impl Release {
         Self { folder }
     }
 
+    /// The release with this version.
+    #[must_use]
+    pub fn named(version: &str) -> Self {
+        Self::of(releases_folder().join(version))
+    }
+
     /// All releases, the oldest first.
     ///
     /// # Panics
     /// When there is none.
     #[must_use]
     pub fn all() -> Vec<Self> {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("released");
+        let folder = releases_folder();
         let entries = std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("list {}: {error}", folder.display()));
         let paths = entries.map(|entry| entry.expect("a folder that can be listed can be read").path());
         // Tests that read these folders lie beside them.
@@ -40,13 +47,38 @@ impl Release {
         releases
     }
 
-    /// The program of the newest release. `None` where this machine can't run it, which is said then.
+    /// The program of the newest release, as [`Self::program`] finds it.
     ///
     /// # Panics
-    /// When it is missing or damaged.
+    /// When there is no release.
     #[must_use]
     pub fn newest_program() -> Option<PathBuf> {
         Self::all().pop().expect("there is a release").program()
+    }
+
+    /// Its program. If that is missing or can't run here, the test is reported as left out.
+    ///
+    /// # Panics
+    /// When the program is of another version.
+    #[must_use]
+    pub fn program(&self) -> Option<PathBuf> {
+        let version = self.folder.file_name().expect("a release has a name").to_string_lossy();
+        let Some(programs) = std::env::var_os(PROGRAMS) else {
+            leave_out(Needs::Released, &format!("{PROGRAMS} is not set: run make released VERSION={version}"));
+            return None;
+        };
+        let program = Path::new(&programs).join(&*version).join("quorla");
+        let why = match Command::new(&program).arg("--version").output() {
+            Ok(output) if output.status.success() => {
+                let said = String::from_utf8_lossy(&output.stdout);
+                assert!(said.split_whitespace().any(|word| word == version), "{} is {said}", program.display());
+                return Some(program);
+            }
+            Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
+            Err(error) => format!("{error}: run make released VERSION={version}"),
+        };
+        leave_out(Needs::Released, &format!("run {}: {}", program.display(), why.trim()));
+        None
     }
 
     /// One of its files.
@@ -77,7 +109,9 @@ impl Release {
         let tokens = shown.get_mut("token list").and_then(Value::as_array_mut).expect("tokens are shown");
         // Tests that open the data create a new one.
         let admin = tokens.iter_mut().find(|token| token["role"] == "admin").and_then(Value::as_object_mut);
-        admin.expect("there is an administrator").retain(|field, _| field != "by" && field != "since_ms");
+        admin
+            .expect("there is an administrator")
+            .retain(|field, _| !["by", "by_name", "since_ms"].contains(&field.as_str()));
         let lines: Vec<String> = shown.iter().map(|(command, value)| format!("{command:?}: {value}")).collect();
         std::fs::write(self.file("client.token"), token).expect("a token is written");
         std::fs::write(self.file("shown.json"), format!("{{\n{}\n}}\n", lines.join(",\n"))).expect("it is written");
@@ -108,36 +142,8 @@ impl Release {
     pub fn stored_ms(&self) -> u64 {
         self.shown()["queue list"]["now_ms"].as_u64().expect("a list of queues has its time")
     }
+}
 
-    /// Unpacked beside the tests' own program, where later tests find it.
-    fn program(&self) -> Option<PathBuf> {
-        let tests = std::env::current_exe().expect("a test knows its own program");
-        let commit = self.folder.file_name().and_then(OsStr::to_str).expect("a release has a name");
-        let program = tests.with_file_name(format!("quorla-{commit}"));
-        if !program.exists() {
-            self.unpack_program(&program)?;
-        }
-        let why = match Command::new(&program).arg("--version").output() {
-            Ok(output) if output.status.success() => return Some(program),
-            Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
-            Err(error) => error.to_string(),
-        };
-        leave_out(Needs::Released, &format!("run the released program: {}", why.trim()));
-        None
-    }
-
-    fn unpack_program(&self, program: &Path) -> Option<()> {
-        let output = match Command::new("xz").args(["--decompress", "--stdout"]).arg(self.file("quorla.xz")).output() {
-            Ok(output) => output,
-            Err(error) => {
-                leave_out(Needs::Released, &format!("unpack the released program with xz: {error}"));
-                return None;
-            }
-        };
-        assert!(output.status.success(), "unpack quorla.xz: {output:?}");
-        // Tests that run side by side may all do this: each renames a whole file.
-        let part = write_program(program.with_extension(std::process::id().to_string()), output.stdout);
-        std::fs::rename(part, program).expect("the released program is written");
-        Some(())
-    }
+fn releases_folder() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("released")
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use quorla_client::worker::{Failure, Job, Worker};
 use quorla_client::{Error, Options, Profile, Token};
+use quorla_tests::eventually::eventually_holds;
 use quorla_tests::machines::Machines;
 use quorla_tests::released::Shown;
 use serde_json::Value;
@@ -11,6 +12,14 @@ use tokio::sync::oneshot;
 
 /// So long that it does not end while the data are looked at.
 const LONG: &str = "300d";
+const PIPELINE: &str = r#"
+name = "nightly"
+on = { schedule = "30 2 29 2 *", timezone = "Europe/Berlin" }
+steps = [
+  { name = "fetch", command = ["sh", "-c", "echo $DB"], secrets = { DB = "db" } },
+  { name = "transform", command = ["true"], tasks = "0-1" },
+]
+"#;
 
 /// Stores it, as an administrator who is logged in. Gives a client's token.
 pub(super) async fn store(machines: &Machines) -> String {
@@ -33,6 +42,17 @@ pub(super) async fn store(machines: &Machines) -> String {
     run(&["job", "pause", &held, "--reason", "wait for Monday"]).await;
     arrays(machines).await;
     calls(machines).await;
+    definitions(machines).await;
+
+    let script = "quorla step one -- true; quorla ask Deploy?";
+    let asks = submit(&["--name", "asks", "--", "sh", "-ec", script]).await;
+    submit(&["--name", "behind", "--after", &asks, "--", "true"]).await;
+    eventually_holds("the script waits for an answer", async || {
+        !run(&["job", "list", "--questions", "-o", "id"]).await.is_empty() && phase(machines, &asks).await == "waiting"
+    })
+    .await;
+    run(&["queue", "set", "model", "--rate", "5/s", "--running", "2"]).await;
+    run(&["token", "create", "--name", "team-a", "--queue", "a", "--live-jobs-max", "10", "--expires", LONG]).await;
     run(&["token", "create", "--role", "client", "--expires", LONG]).await
 }
 
@@ -47,20 +67,42 @@ async fn arrays(machines: &Machines) {
     submit(&["--tasks", "0-99", "--max-running", "8", "--queue", "batch", "--", "true"]).await.done();
 }
 
-/// A call with a result, a call that failed, and a call that no worker runs.
+/// A secret, and a definition with a run that has used it.
+async fn definitions(machines: &Machines) {
+    let file = |name: &str, text: &str| {
+        let path = machines.directory(0).join(name);
+        std::fs::write(&path, text).unwrap();
+        path.display().to_string()
+    };
+    machines.run(&["secret", "set", "db", "--file", &file("db", "not-a-real-password")]).await.done();
+    machines.run(&["apply", &file("nightly.toml", PIPELINE)]).await.done();
+    machines.run(&["definition", "run", "nightly", "--wait"]).await.done();
+}
+
+/// The field `phase` of a job.
+pub(super) async fn phase(machines: &Machines, job: &str) -> Value {
+    let mut view: Value =
+        serde_json::from_str(&machines.run(&["job", "info", job, "-o", "json"]).await.done()).unwrap();
+    view["phase"].take()
+}
+
+/// A call with a result and a state, a call that failed, and a call that no worker runs.
 async fn calls(machines: &Machines) {
     let token = machines.run(&["token", "create", "--role", "worker", "--expires", LONG]).await.done();
     let profile = Profile::of_token(token.parse::<Token>().unwrap());
     let worker = Worker::new(Options::from(&profile))
         .name("worker")
-        .handle("double", |job: Job<u64>| async move { Ok::<_, Failure>(job.input * 2) })
+        .handle("double", |job: Job<u64>| async move {
+            job.set_state(&job.input)?;
+            Ok::<_, Failure>(job.input * 2)
+        })
         .handle("fail", |_: Job<u64>| async move { Err::<(), _>(Failure::with_code(7, "no")) });
     let (stop, stopped) = oneshot::channel::<()>();
     let until = async {
         stopped.await.ok();
     };
     let called = async {
-        assert_eq!(machines.run(&["call", "double", "21"]).await.done(), "42");
+        assert_eq!(machines.run(&["call", "double", "21", "--key", "ann"]).await.done(), "42");
         machines.run(&["call", "fail", "1"]).await.refused(7, &["no"]);
         machines.run(&["call", "later", "{\"a\":1}", "--no-wait"]).await.done();
         drop(stop);
@@ -78,7 +120,19 @@ pub(super) async fn show(machines: &Machines) -> Shown {
         shown.insert(command.to_owned(), value.clone());
         value
     };
-    for command in ["queue list", "node info n1", "token list"] {
+    for command in [
+        "queue list",
+        "queue info model",
+        "node info n1",
+        "token list",
+        "secret list",
+        "definition list",
+        "definition info nightly",
+        "definition history nightly",
+        "agent info double/ann",
+        "agent state double/ann",
+        "audit list --action secret",
+    ] {
         show(command).await;
     }
     let jobs = rows(&show("job list").await).len();

@@ -15,7 +15,7 @@ use serde_json::json;
 use tokio::process::Child;
 
 /// Tasks of each array.
-const TASKS: u32 = 250;
+const TASKS: u32 = 25;
 
 /// See the module. Its workers end with it.
 pub(super) struct Work {

@@ -4,13 +4,11 @@
 //! `holdings`'. All of them are hints that may be lost, repeated or overtaken (R15): each names its epoch, and each of the
 //! leader's orders the ledger index that it was read at, so that a late one is recognised. Append-only enums.
 
-use std::collections::BTreeMap;
-
 use quorla_ledger::{
     command::EndAttempt,
     ids::{Epoch, Fence, JobId, NodeId},
     outcome::StopCause,
-    spec::{CountedResources, JobSpec, Kill, Limits, Tty},
+    spec::{CountedResources, JobSpec, Kill, Program, Tty},
     units::Millis,
 };
 use serde::{Deserialize, Serialize};
@@ -112,19 +110,8 @@ pub struct Start {
 /// The part of a specification that an executor needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Work {
-    /// Program, then its arguments.
-    pub command: Vec<String>,
-    /// The job's own variables.
-    pub env: BTreeMap<String, String>,
-    /// An existing directory, or none for a fresh one.
-    pub working_directory: Option<String>,
-    /// Given on standard input.
-    #[serde(with = "serde_bytes")]
-    pub stdin: Vec<u8>,
-    /// What it may use at the most.
-    pub limits: Limits,
-    /// The user that it runs as; none: the node's own.
-    pub run_as: Option<String>,
+    /// What it runs, and how.
+    pub program: Program,
     /// How it is ended before its time.
     pub kill: Kill,
     /// Bytes of each output stream to keep.
@@ -157,12 +144,7 @@ pub struct Work {
 impl From<JobSpec> for Work {
     fn from(spec: JobSpec) -> Self {
         Self {
-            command: spec.command,
-            env: spec.env,
-            working_directory: spec.working_directory,
-            stdin: spec.stdin,
-            limits: spec.limits,
-            run_as: spec.run_as,
+            program: spec.program,
             kill: spec.kill,
             output_tail_bytes: spec.output_tail_bytes,
             array_index: None,
@@ -206,4 +188,37 @@ pub struct Listed {
     pub fence: Fence,
     /// Why it is to be stopped, if it is.
     pub stop: Option<StopCause>,
+}
+
+#[cfg(test)]
+mod tests {
+    use quorla_ledger::codec;
+
+    use super::*;
+
+    #[test]
+    fn work_has_the_bytes_that_released_nodes_send_and_read() {
+        let fields: [&[u8]; 9] = [
+            &[1, 2, b's', b'h'],     // command
+            &[1, 1, b'A', 1, b'1'],  // env
+            &[1, 1, b'/'],           // working_directory
+            &[1, 255],               // stdin
+            &[1, 10, 0, 0, 0, 0, 0], // limits
+            &[1, 1, b'u'],           // run_as
+            &[15, 9],                // kill
+            &[7],                    // output_tail_bytes
+            &[1, 3],                 // array_index
+        ];
+        let mut program = Program::new(["sh"]);
+        program.env.insert("A".into(), "1".into());
+        program.working_directory = Some("/".into());
+        program.stdin = vec![255].into();
+        program.options.limits.cpu_milli = Some(10);
+        program.options.run_as = Some("u".into());
+        let work: Work = codec::decode(&fields.concat()).unwrap();
+        assert_eq!(work.program, program);
+        assert_eq!(work.kill, Kill { signal: 15, grace: Millis(9) });
+        assert_eq!((work.output_tail_bytes, work.array_index), (7, Some(3)));
+        assert_eq!(codec::encode(&work), fields.concat());
+    }
 }

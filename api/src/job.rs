@@ -9,6 +9,7 @@ mod counted;
 mod function;
 mod notify;
 mod policy;
+pub mod program;
 mod read;
 mod secrets;
 mod tty;

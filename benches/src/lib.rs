@@ -14,7 +14,7 @@ use quorla_ledger::{
     limits::NODE_SLOTS_MAX,
     memory::MemoryTables,
     outcome::{AttemptEnd, Exit, Tails, Usage},
-    spec::{Backoff, Demand, JobSpec, Kill, Limits, Resources, RetryPolicy, Timeouts},
+    spec::{Backoff, Demand, JobSpec, Kill, Program, Resources, RetryPolicy, Timeouts},
     units::{Bytes, MilliCpu, Millis},
 };
 
@@ -118,17 +118,12 @@ fn spec() -> JobSpec {
         name: "true".to_owned(),
         queue: "default".to_owned(),
         priority: 50,
-        command: vec!["/bin/true".to_owned()],
-        env: BTreeMap::new(),
-        working_directory: None,
-        stdin: Vec::new(),
+        program: Program::new(["/bin/true"]),
         demand: Demand {
             resources: Resources { slots: 1, ..Resources::default() },
             constraints: Vec::new(),
             node: None,
         },
-        limits: Limits::default(),
-        run_as: None,
         retry: RetryPolicy {
             attempts_max: 1,
             backoff: Backoff::Fixed { delay_ms: 1_000 },

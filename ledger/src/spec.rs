@@ -4,11 +4,13 @@
 //! Knows nothing of JSON or of how a client leaves fields out.
 
 pub mod check;
+mod layout;
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
 pub use quorla_api::{
     After, Backoff, Constraint, CountedResources, LabelRule, Limits, Origin, Restart, RetryPolicy, Timeouts, Tty, When,
+    program::{Program, ProgramOptions},
 };
 use serde::{Deserialize, Serialize};
 
@@ -18,29 +20,26 @@ use crate::{
 };
 
 /// A job as its submitter wants it.
+///
+/// `spec/layout.rs` encodes the fields that are skipped here, in front of the others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct JobSpec {
     /// For people; need not be unique.
+    #[serde(skip)]
     pub name: String,
     /// The queue that it waits in.
+    #[serde(skip)]
     pub queue: String,
     /// 0 to 100; higher goes first.
+    #[serde(skip)]
     pub priority: u8,
-    /// Program, then its arguments.
-    pub command: Vec<String>,
-    /// Variables beside those that every job gets.
-    pub env: BTreeMap<String, String>,
-    /// An existing directory on the node, or a fresh one that is removed afterwards.
-    pub working_directory: Option<String>,
-    /// Given to the job on standard input.
-    #[serde(with = "serde_bytes")]
-    pub stdin: Vec<u8>,
+    /// What it runs, and how.
+    #[serde(skip)]
+    pub program: Program,
     /// What it needs of a node.
+    #[serde(skip)]
     pub demand: Demand,
-    /// What it may use at the most while it runs.
-    pub limits: Limits,
-    /// The user that it runs as, by name or `uid:gid`; none: the node's own.
-    pub run_as: Option<String>,
     /// What follows a failure.
     pub retry: RetryPolicy,
     /// How long it may take.

@@ -48,8 +48,8 @@ impl JobSpec {
         let Some(function) = self.demand.function() else { return Ok(()) };
         let calls = self.demand.constraints.iter().filter(|constraint| names_function(&constraint.label));
         let tests: Vec<&LabelRule> = calls.map(|call| &call.rule).collect();
-        let is_call =
-            matches!(tests.as_slice(), [LabelRule::Exists | LabelRule::Equals(_)]) && self.command == [function];
+        let is_call = matches!(tests.as_slice(), [LabelRule::Exists | LabelRule::Equals(_)])
+            && self.program.command == [function];
         if is_call { Ok(()) } else { Err(SpecFault::FunctionIsInvalid(function.to_owned())) }
     }
 }

@@ -43,9 +43,9 @@ impl World {
         let of_another = job.of_task().is_some_and(|(_, index)| behaviour.index.is_some_and(|item| item != index));
         assert!(!of_another, "{job} runs the item of another task");
         let factor = if self.machines[site.0].slow { self.dice.between(2, 6) } else { 1 };
-        let exit = behaviour.exit(start.number, &start.work.limits);
+        let exit = behaviour.exit(start.number, &start.work.program.options.limits);
         let mut end = ended(exit, behaviour.runs_ms * factor);
-        if start.work.key.is_some() && !start.work.stdin.is_empty() {
+        if start.work.key.is_some() && !start.work.program.stdin.is_empty() {
             end.state = Some(workload::state_left_by(job));
         }
         let process = Process { job, began_at: self.agenda.now(), behaviour, kill: start.work.kill, exit: end.clone() };

@@ -5,7 +5,6 @@
 use std::{
     collections::BTreeMap,
     fmt,
-    path::PathBuf,
     sync::{Arc, Mutex, PoisonError},
 };
 
@@ -27,7 +26,7 @@ use crate::{
         agent::{self, ProcessAgent, ProcessError, SpecRefusal},
         mask::Mask,
         outcome::{self, ProcessOutcome, SpawnFailureKind},
-        spec::{Identity, ProcessSpec, WorkingDirectory},
+        spec::{Identity, ProcessSpec},
     },
     terminal::{self, Terminals},
 };
@@ -119,8 +118,9 @@ impl Processes {
         if let Some(tty) = &work.tty {
             let mask = Mask::new(secrets.iter().map(|(_, value)| value));
             let (opened, of_program) = self.terminals.open(order.fence, tty, mask).map_err(ProcessError::MakePipes)?;
-            // The job's own variables come later, and win.
-            spec.environment.splice(..0, terminal::VARIABLES.map(|(name, value)| (name.to_owned(), value.to_owned())));
+            for (name, value) in terminal::VARIABLES {
+                spec.program.env.entry(name.to_owned()).or_insert_with(|| value.to_owned());
+            }
             spec.tty = Some(Arc::new(of_program));
             pump = Some(opened);
         }
@@ -263,7 +263,8 @@ impl Killer for NothingToKill {
 
 fn spec(start: &Start, node: &str, variables: &[(String, String)], secrets: &[(String, SecretValue)]) -> ProcessSpec {
     let (order, work) = (&start.order, &start.work);
-    let (program, arguments) = work.command.split_first().expect("the ledger refuses an empty command");
+    let mut program = work.program.clone();
+    program.env.extend(variables.iter().cloned());
     ProcessSpec {
         identity: Identity {
             job_id: order.job.to_string(),
@@ -273,18 +274,9 @@ fn spec(start: &Start, node: &str, variables: &[(String, String)], secrets: &[(S
             deadline_unix_ms: start.deadline.map(|deadline| deadline.0),
             node: node.to_owned(),
         },
-        program: program.clone(),
-        arguments: arguments.to_vec(),
-        environment: work.env.clone().into_iter().chain(variables.iter().cloned()).collect(),
+        program,
         secrets: secrets.to_vec(),
-        directory: work
-            .working_directory
-            .as_ref()
-            .map_or(WorkingDirectory::Fresh, |path| WorkingDirectory::Named(PathBuf::from(path))),
-        stdin: work.stdin.clone(),
         output_tail_bytes: work.output_tail_bytes,
-        limits: work.limits,
-        run_as: work.run_as.clone(),
         tty: None,
     }
 }

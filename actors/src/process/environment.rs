@@ -4,7 +4,7 @@
 //! not. Nothing of the node's own environment passes, so none of its `QUORLA*` settings or secrets can. Last in `PATH` is the
 //! directory of the node's own program, so that every job finds `quorla`.
 
-use std::{os::unix::ffi::OsStrExt as _, path::Path, sync::LazyLock};
+use std::{collections::BTreeMap, os::unix::ffi::OsStrExt as _, path::Path, sync::LazyLock};
 
 use super::spec::Identity;
 
@@ -21,18 +21,15 @@ pub const RESERVED: [&str; 6] =
 
 /// `NAME=value` for every variable, each name once. `HOME` defaults to the working directory, so that what a
 /// program writes there goes where its other files go.
-pub(super) fn environment(identity: &Identity, named: &[(String, String)], directory: &Path) -> Vec<Vec<u8>> {
+pub(super) fn environment(identity: &Identity, named: &BTreeMap<String, String>, directory: &Path) -> Vec<Vec<u8>> {
     let mut variables: Vec<Vec<u8>> = identity_variables(identity);
-    for (position, (name, value)) in named.iter().enumerate() {
-        let named_again = named[position + 1..].iter().any(|(later, _)| later == name);
+    for (name, value) in named.iter().filter(|(name, _)| !RESERVED.contains(&name.as_str())) {
         let value = if name == PATH { with_own(value) } else { value.clone() };
-        if !named_again && !RESERVED.contains(&name.as_str()) {
-            variables.push(variable(name, value.as_bytes()));
-        }
+        variables.push(variable(name, value.as_bytes()));
     }
     let (path, home) = (with_own(PATH_DEFAULT), directory.as_os_str().as_bytes());
     for (name, value) in [(PATH, path.as_bytes()), ("HOME", home), ("LANG", LANG_DEFAULT.as_bytes())] {
-        if !named.iter().any(|(given, _)| given == name) {
+        if !named.contains_key(name) {
             variables.push(variable(name, value));
         }
     }
@@ -82,7 +79,7 @@ mod tests {
             deadline_unix_ms: None,
             node: "n".into(),
         };
-        let named: Vec<_> = named.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
+        let named: BTreeMap<_, _> = named.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let built = environment(&identity, &named, Path::new("/work"));
         let lines: Vec<String> = built.into_iter().map(|line| String::from_utf8(line).unwrap()).collect();
         for wanted in present {
@@ -97,6 +94,6 @@ mod tests {
     fn reserved_variables_win_and_defaults_yield() {
         check(&[], &["HOME=/work", "LANG=C.UTF-8", "QUORLA_FENCE=7"], &["QUORLA_ARRAY_INDEX", "QUORLA_DEADLINE"]);
         check(&[("QUORLA_FENCE", "9"), ("QUORLA_ARRAY_INDEX", "1")], &["QUORLA_FENCE=7"], &["QUORLA_ARRAY_INDEX"]);
-        check(&[("HOME", "/x"), ("A", "1"), ("A", "2")], &["HOME=/x", "A=2"], &["A=1", "HOME=/work"]);
+        check(&[("HOME", "/x"), ("A", "1")], &["HOME=/x", "A=1"], &["HOME=/work"]);
     }
 }

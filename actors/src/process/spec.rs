@@ -1,8 +1,8 @@
 //! What to run: the caller's description of one attempt, and the bounds it must keep.
 
-use std::{os::fd::OwnedFd, path::PathBuf, sync::Arc};
+use std::{os::fd::OwnedFd, sync::Arc};
 
-use quorla_api::{Limits, SecretValue, limits};
+use quorla_api::{SecretValue, limits, program::Program};
 
 /// Largest sum of program, arguments, environment and directory: 2 MiB, what Linux accepts by default.
 pub const COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
@@ -12,24 +12,13 @@ pub const COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub struct ProcessSpec {
     /// Who the attempt is; becomes the reserved variables of its environment.
     pub identity: Identity,
-    /// Looked up on the attempt's `PATH` unless it holds a slash.
-    pub program: String,
-    /// Arguments after the program's name.
-    pub arguments: Vec<String>,
-    /// Variables that the job names. They may replace `PATH`, `HOME` and `LANG`, never the reserved ones.
-    pub environment: Vec<(String, String)>,
+    /// What it runs. The executable is looked up on the attempt's `PATH` unless it has a slash. The variables may replace
+    /// `PATH`, `HOME` and `LANG`, never the reserved ones. A fresh directory has mode 0700; empty input is `/dev/null`.
+    pub program: Program,
     /// Variables whose values are masked in its output.
     pub secrets: Vec<(String, SecretValue)>,
-    /// Where it runs.
-    pub directory: WorkingDirectory,
-    /// Bytes for standard input, at most [`limits::STDIN_BYTES_MAX`]; empty means `/dev/null`.
-    pub stdin: Vec<u8>,
     /// Bytes kept of each of standard output and error, at most [`limits::OUTPUT_TAIL_BYTES_MAX`].
     pub output_tail_bytes: u32,
-    /// Limits that the kernel enforces.
-    pub limits: Limits,
-    /// Who it runs as: a name of the machine's `/etc/passwd`, or `uid:gid`. None: as the node itself.
-    pub run_as: Option<String>,
     /// A terminal for all three standard streams. The caller reads it: the attempt then has no input and no tails.
     pub tty: Option<Arc<OwnedFd>>,
 }
@@ -51,15 +40,6 @@ pub struct Identity {
     pub node: String,
 }
 
-/// Where an attempt runs.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum WorkingDirectory {
-    /// A new empty directory (mode 0700), removed with everything in it after the attempt.
-    Fresh,
-    /// An existing directory, an absolute path; never created and never removed.
-    Named(PathBuf),
-}
-
 /// A user and its group, by number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct User {
@@ -75,19 +55,7 @@ pub const OPEN_FILES_SOFT: u64 = 1024;
 impl ProcessSpec {
     /// A spec with everything optional left at its default.
     #[must_use]
-    pub fn new(identity: Identity, program: impl Into<String>) -> Self {
-        Self {
-            identity,
-            program: program.into(),
-            arguments: Vec::new(),
-            environment: Vec::new(),
-            secrets: Vec::new(),
-            directory: WorkingDirectory::Fresh,
-            stdin: Vec::new(),
-            output_tail_bytes: limits::OUTPUT_TAIL_BYTES_DEFAULT,
-            limits: Limits::default(),
-            run_as: None,
-            tty: None,
-        }
+    pub fn new(identity: Identity, program: Program) -> Self {
+        Self { identity, program, secrets: Vec::new(), output_tail_bytes: limits::OUTPUT_TAIL_BYTES_DEFAULT, tty: None }
     }
 }

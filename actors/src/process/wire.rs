@@ -12,7 +12,8 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::PathBuf;
 
-use quorla_api::Limits;
+use quorla_api::codec::{decode_body, encode_body};
+use quorla_api::program::ProgramOptions;
 
 use cursor::{Cursor, put_bytes, put_list, put_optional};
 pub(super) use frames::Frames;
@@ -60,7 +61,8 @@ pub(super) struct Spawn {
     pub(super) arguments: Vec<Vec<u8>>,
     /// `NAME=value`.
     pub(super) environment: Vec<Vec<u8>>,
-    pub(super) limits: Limits,
+    pub(super) options: ProgramOptions,
+    /// The user that the node has resolved from `options.run_as`, or its default.
     pub(super) user: Option<User>,
 }
 
@@ -143,7 +145,7 @@ impl Request {
                 out.push(u8::from(spawn.fresh));
                 put_list(out, &spawn.arguments);
                 put_list(out, &spawn.environment);
-                put_limits(out, &spawn.limits);
+                put_bytes(out, &encode_body(&spawn.options).expect("options are far smaller than a frame"));
                 put_optional(out, spawn.user.map(|user| u64::from(user.uid) << 32 | u64::from(user.gid)));
             }
             Self::Kill { fence, signal, grace_ms } => {
@@ -173,7 +175,7 @@ impl Request {
                 fresh: cursor.flag()?,
                 arguments: cursor.list()?,
                 environment: cursor.list()?,
-                limits: limits(&mut cursor)?,
+                options: decode_body(&cursor.bytes()?).map_err(|_| Malformed)?,
                 user: cursor.optional()?.map(user).transpose()?,
             }),
             2 => Self::Kill { fence: cursor.u64()?, signal: cursor.i32()?, grace_ms: cursor.u64()? },
@@ -241,24 +243,6 @@ impl Notice {
     }
 }
 
-fn put_limits(out: &mut Vec<u8>, limits: &Limits) {
-    let Limits { cpu_milli, memory_bytes, processes, open_files, file_bytes, core_bytes } = *limits;
-    let narrow = [cpu_milli, processes, open_files].map(|bound| bound.map(u64::from));
-    narrow.into_iter().chain([memory_bytes, file_bytes, core_bytes]).for_each(|bound| put_optional(out, bound));
-}
-
-fn limits(cursor: &mut Cursor) -> Result<Limits, Malformed> {
-    let narrow = |bound: Option<u64>| bound.map(u32::try_from).transpose().map_err(|_| Malformed);
-    Ok(Limits {
-        cpu_milli: narrow(cursor.optional()?)?,
-        processes: narrow(cursor.optional()?)?,
-        open_files: narrow(cursor.optional()?)?,
-        memory_bytes: cursor.optional()?,
-        file_bytes: cursor.optional()?,
-        core_bytes: cursor.optional()?,
-    })
-}
-
 fn user(both: u64) -> Result<User, Malformed> {
     let half = |bits: u64| u32::try_from(bits).map_err(|_| Malformed);
     Ok(User { uid: half(both >> 32)?, gid: half(both & u64::from(u32::MAX))? })
@@ -300,16 +284,21 @@ fn end(cursor: &mut Cursor) -> Result<End, Malformed> {
 
 #[cfg(test)]
 mod tests {
+    use quorla_api::JobRequest;
+
     use super::*;
 
     fn spawn() -> Request {
+        let mut job = JobRequest::new(["sh"]);
+        job.limits.open_files = Some(9);
+        job.run_as = Some("web".into());
         Request::Spawn(Spawn {
             fence: 1 << 50,
             directory: b"/d".to_vec(),
             fresh: true,
             arguments: vec![b"sh".to_vec(), Vec::new()],
             environment: vec![b"A=1".to_vec()],
-            limits: Limits { open_files: Some(9), cpu_milli: Some(7), ..Limits::default() },
+            options: ProgramOptions::of(&job),
             user: Some(User { uid: 5, gid: u32::MAX }),
         })
     }

@@ -52,14 +52,14 @@ fn start(order: Order, Running { record: job, is_rated }: Running, records: &dyn
     let deadline: Option<Millis> = [attempt, whole].into_iter().flatten().min();
     let of_origin = spec.origin.as_ref().map(|origin| variables(order.job, origin));
     let mut work = Work::from(spec);
-    work.env.extend(of_origin.into_iter().flatten());
+    work.program.env.extend(of_origin.into_iter().flatten());
     // A job that repeats a task has its index among its variables, where no client can put one.
-    let index = work.env.remove(ARRAY_INDEX).and_then(|index| index.parse().ok());
+    let index = work.program.env.remove(ARRAY_INDEX).and_then(|index| index.parse().ok());
     work.array_index = order.job.of_task().map(|(_, index)| index).or(index);
     work.state = job.function_key().and_then(|name| state(name, records));
     work.is_rated = is_rated;
     if let Some(tty) = work.tty.as_ref().filter(|tty| job.attempts_made > 1 && !tty.resume.is_empty()) {
-        work.command.clone_from(&tty.resume);
+        work.program.command.clone_from(&tty.resume);
     }
     if let Some(extras) = job.extras.as_ref().filter(|_| job.attempts.last().is_some_and(|attempt| attempt.resumes)) {
         work.awaited.clone_from(&extras.awaited);

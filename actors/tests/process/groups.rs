@@ -5,7 +5,6 @@ use std::process::{Command, Stdio};
 use quorla_actors::process::cgroup::{CgroupSettings, Controller};
 use quorla_actors::process::outcome::Exit;
 use quorla_actors::process::spec::ProcessSpec;
-use quorla_api::Limits;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::left_out::{Needs, leave_out};
@@ -13,8 +12,9 @@ use super::limits::{able, directories, groups};
 use super::setting::{Scratch, eventually, marked, marker, role, setting_in, shell};
 
 fn limited(script: &str) -> ProcessSpec {
-    let limits = Limits { processes: Some(64), ..Limits::default() };
-    ProcessSpec { limits, ..shell(script) }
+    let mut spec = shell(script);
+    spec.program.options.limits.processes = Some(64);
+    spec
 }
 
 /// The life of the node that is killed: one attempt in a group, with a descendant that has left everything but that.

@@ -42,8 +42,9 @@ pub(crate) fn groups(node: &str) -> Vec<PathBuf> {
     below.map(|entry| entry.unwrap().path()).filter(|path| path.is_dir()).collect()
 }
 
-fn limited(limits: Limits, spec: ProcessSpec) -> ProcessSpec {
-    ProcessSpec { limits, ..spec }
+fn limited(limits: Limits, mut spec: ProcessSpec) -> ProcessSpec {
+    spec.program.options.limits = limits;
+    spec
 }
 
 fn memory(bytes: u64) -> Limits {

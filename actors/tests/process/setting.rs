@@ -10,6 +10,7 @@ use quorla_actors::process::cgroup::CgroupSettings;
 use quorla_actors::process::outcome::{ProcessOutcome, Tail};
 use quorla_actors::process::spec::{Identity, ProcessSpec};
 use quorla_actors::process::users::Users;
+use quorla_api::program::Program;
 
 pub(crate) fn boot_ms() -> u64 {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
@@ -122,8 +123,11 @@ pub(crate) fn identity() -> Identity {
 }
 
 pub(crate) fn program(program: &str, arguments: &[&str]) -> ProcessSpec {
-    let mut spec = ProcessSpec::new(identity(), program);
-    spec.arguments = arguments.iter().map(|argument| (*argument).into()).collect();
+    ProcessSpec::new(identity(), Program::new([&[program], arguments].concat()))
+}
+
+pub(crate) fn in_directory(directory: &Path, mut spec: ProcessSpec) -> ProcessSpec {
+    spec.program.working_directory = Some(shown(directory));
     spec
 }
 

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use quorla_actors::process::environment::{LANG_DEFAULT, PATH_DEFAULT};
-use quorla_actors::process::spec::{ProcessSpec, WorkingDirectory};
 use quorla_api::Limits;
 
-use super::setting::{program, setting, shell, shown, text};
+use super::setting::{in_directory, program, setting, shell, shown, text};
 
 fn lines(output: &str) -> BTreeSet<String> {
     output.lines().map(Into::into).collect()
@@ -16,11 +15,11 @@ fn lines(output: &str) -> BTreeSet<String> {
 async fn the_environment_is_what_the_job_names_and_the_agent_sets() {
     let setting = setting().await;
     let mut spec = program("/usr/bin/env", &[]);
-    spec.environment = [("A", "1"), ("QUORLA_FENCE", "forged"), ("QUORLA_NODE", "forged"), ("QUORLA_ARRAY_INDEX", "9")]
+    spec.program.env = [("A", "1"), ("QUORLA_FENCE", "forged"), ("QUORLA_NODE", "forged"), ("QUORLA_ARRAY_INDEX", "9")]
         .map(|(name, value)| (name.into(), value.into()))
-        .to_vec();
+        .into();
     spec.identity.deadline_unix_ms = Some(5);
-    spec.directory = WorkingDirectory::Named("/".into());
+    spec.program.working_directory = Some("/".into());
     let fence = spec.identity.fence;
     let seen = lines(&text(&setting.run(spec).await.stdout));
     let own = std::env::current_exe().unwrap();
@@ -32,7 +31,7 @@ async fn the_environment_is_what_the_job_names_and_the_agent_sets() {
     assert_eq!(seen, lines(&expected));
     let mut indexed = program("/usr/bin/env", &[]);
     indexed.identity.array_index = Some(3);
-    indexed.environment = vec![("HOME".into(), "/x".into())];
+    indexed.program.env.insert("HOME".into(), "/x".into());
     let seen = lines(&text(&setting.run(indexed).await.stdout));
     assert!(seen.contains("QUORLA_ARRAY_INDEX=3") && seen.contains("HOME=/x"), "{seen:?}");
 }
@@ -57,7 +56,7 @@ async fn signals_limits_and_session_are_fresh() {
     assert_eq!(session, "0022\n");
     assert_eq!(text(&setting.run_script("ulimit -Sn; ulimit -c").await.stdout), "1024\n0\n");
     let mut limited = shell("ulimit -Hn; ulimit -f; ulimit -c");
-    limited.limits =
+    limited.program.options.limits =
         Limits { open_files: Some(77), file_bytes: Some(512 * 10), core_bytes: Some(512 * 3), ..Limits::default() };
     assert_eq!(text(&setting.run(limited).await.stdout), "77\n10\n3\n");
 }
@@ -92,7 +91,7 @@ async fn a_named_directory_is_used_and_kept() {
     let setting = setting().await;
     let directory = setting.scratch.join("mine");
     std::fs::create_dir(&directory).unwrap();
-    let spec = ProcessSpec { directory: WorkingDirectory::Named(directory.clone()), ..shell("pwd; echo x > left") };
+    let spec = in_directory(&directory, shell("pwd; echo x > left"));
     assert_eq!(text(&setting.run(spec).await.stdout).trim(), shown(&directory));
     assert!(directory.join("left").exists());
 }

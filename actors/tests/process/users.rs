@@ -4,12 +4,13 @@ use std::os::unix::fs::PermissionsExt;
 
 use quorla_actors::process::agent::{ProcessAgent, ProcessError, Settings, SpecRefusal};
 use quorla_actors::process::outcome::{Exit, SpawnFailureKind};
-use quorla_actors::process::spec::{ProcessSpec, WorkingDirectory};
+use quorla_actors::process::spec::ProcessSpec;
 use quorla_actors::process::users::Users;
 
 use super::left_out::{Needs, leave_out};
 use super::setting::{
-    Scratch, Setting, eventually, marked, marker, program, role, setting, setting_with, settings, shell, text,
+    Scratch, Setting, eventually, in_directory, marked, marker, program, role, setting, setting_with, settings, shell,
+    text,
 };
 
 /// Nobody, by numbers and by name.
@@ -24,8 +25,9 @@ async fn able() -> Option<Setting> {
     None
 }
 
-fn as_user(user: &str, spec: ProcessSpec) -> ProcessSpec {
-    ProcessSpec { run_as: Some(user.into()), ..spec }
+fn as_user(user: &str, mut spec: ProcessSpec) -> ProcessSpec {
+    spec.program.options.run_as = Some(user.into());
+    spec
 }
 
 #[tokio::test]
@@ -49,7 +51,7 @@ async fn its_fresh_directory_and_its_streams_are_the_users_own() {
     let Some(setting) = able().await else { return };
     let script = "stat -c '%u %g %a' .; mkdir -p a/b; echo x > a/b/c; ls -A; echo again > /dev/stderr; cat /dev/stdin";
     let mut spec = as_user(NOBODY, shell(script));
-    spec.stdin = b"in\n".to_vec();
+    spec.program.stdin = "in\n".into();
     let outcome = setting.run(spec).await;
     assert_eq!((outcome.exit, text(&outcome.stderr)), (Exit::Exited(0), "again\n".into()));
     assert_eq!(text(&outcome.stdout), "65534 65534 700\na\nin\n");
@@ -81,7 +83,7 @@ async fn a_directory_that_is_closed_to_the_user_is_not_entered() {
     let closed = setting.scratch.join("closed");
     std::fs::create_dir(&closed).unwrap();
     std::fs::set_permissions(&closed, std::fs::Permissions::from_mode(0o700)).unwrap();
-    let spec = ProcessSpec { directory: WorkingDirectory::Named(closed), ..as_user(NOBODY, program("true", &[])) };
+    let spec = in_directory(&closed, as_user(NOBODY, program("true", &[])));
     let Exit::SpawnFailed(failure) = setting.run(spec).await.exit else { panic!("it started") };
     assert_eq!(failure.kind, SpawnFailureKind::WorkingDirectory, "{failure:?}");
 }

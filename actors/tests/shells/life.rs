@@ -17,8 +17,8 @@ async fn a_job_is_run_with_all_that_it_names_and_its_end_is_recorded() {
     let job = world.submit("program");
     let attempt = node.kind.until(|_| true).await;
     assert_eq!((attempt.start.order.job, attempt.start.number, attempt.node.as_str()), (job, 1, "node-1"));
-    assert_eq!(attempt.start.work.command, ["program"]);
-    assert_eq!(attempt.start.work.stdin, b"input");
+    assert_eq!(attempt.start.work.program.command, ["program"]);
+    assert_eq!(attempt.start.work.program.stdin.as_bytes(), b"input");
     let record = world.until_job(job, |record| record.state.placed().is_some()).await;
     let assigned_at = record.state.placed().unwrap().at;
     assert_eq!(attempt.start.deadline, Some(assigned_at.after(Millis(3_600_000))));

@@ -14,7 +14,7 @@ use quorla_actors::{
 use quorla_ledger::{
     ids::Fence,
     outcome::{AttemptEnd, Exit, Tails, Usage},
-    spec::{Backoff, Demand, JobSpec, Kill, Limits, Resources, RetryPolicy, Timeouts},
+    spec::{Backoff, Demand, JobSpec, Kill, Program, Resources, RetryPolicy, Timeouts},
     units::Millis,
 };
 use tokio::sync::{oneshot, watch};
@@ -63,7 +63,7 @@ impl Scripted {
 
 impl Kind for Scripted {
     fn start(&self, start: Box<Start>, node: &str) -> Box<dyn Attempt> {
-        let program = start.work.command[0].as_str();
+        let program = start.work.program.command[0].as_str();
         assert!(program != ALWAYS_CRASHES_AGENT, "scripted");
         assert!(program != CRASHES_AGENT || start.number > 1, "scripted");
         let panics = program == CRASHES_EXECUTOR && start.number == 1;
@@ -139,17 +139,12 @@ pub(crate) fn spec(program: &str) -> JobSpec {
         name: "job".to_owned(),
         queue: "default".to_owned(),
         priority: 50,
-        command: vec![program.to_owned()],
-        env: BTreeMap::new(),
-        working_directory: None,
-        stdin: b"input".to_vec(),
+        program: Program { stdin: "input".into(), ..Program::new([program]) },
         demand: Demand {
             resources: Resources { slots: 1, ..Resources::default() },
             constraints: Vec::new(),
             node: None,
         },
-        limits: Limits::default(),
-        run_as: None,
         retry: RetryPolicy {
             attempts_max: 1,
             backoff: Backoff::Fixed { delay_ms: 0 },

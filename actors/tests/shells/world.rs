@@ -188,7 +188,8 @@ impl World {
 
     /// The same with this input.
     pub(crate) fn call_with(&mut self, function: &str, input: Vec<u8>) -> JobId {
-        let mut spec = JobSpec { stdin: input, ..spec(function) };
+        let mut spec = spec(function);
+        spec.program.stdin = input.into();
         let label = format!("{FUNCTION_LABEL_PREFIX}{function}");
         spec.demand.constraints = vec![Constraint { label, rule: LabelRule::Exists }];
         self.submit_spec(spec)

@@ -1,13 +1,13 @@
 //! The bounds of a job request, each refused with its name. The first one exceeded is told.
 
-use super::{Backoff, Constraint, Function, JobRequest, LabelRule, Limits};
+use super::program::ProgramOptions;
+use super::program::check::{self as program, ProgramFault};
+use super::{Backoff, Constraint, Function, JobRequest, LabelRule};
 use crate::limits::{
-    ATTEMPTS_MAX, COMMAND_BYTES_MAX, COMMAND_WORDS_MAX, CONSTRAINT_BYTES_MAX, CONSTRAINT_VALUES_MAX, CONSTRAINTS_MAX,
-    CPU_LIMIT_MILLI_MAX, CPU_LIMIT_MILLI_MIN, ENV_BYTES_MAX, ENV_COUNT_MAX, FUNCTION_LABEL_PREFIX,
+    ATTEMPTS_MAX, CONSTRAINT_BYTES_MAX, CONSTRAINT_VALUES_MAX, CONSTRAINTS_MAX, FUNCTION_LABEL_PREFIX,
     IDEMPOTENCY_KEY_BYTES_MAX, JITTER_PERCENT_MAX, LABEL_NAME_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX,
-    LIMIT_BYTES_MAX, MEMORY_LIMIT_BYTES_MIN, NAME_BYTES_MAX, OPEN_FILES_LIMIT_MAX, OPEN_FILES_LIMIT_MIN,
-    OUTPUT_TAIL_BYTES_MAX, PRIORITY_MAX, PROCESSES_LIMIT_MAX, QUEUE_BYTES_MAX, RETRYABLE_EXIT_CODES_MAX, SLOTS_MAX,
-    SPAN_MS_MAX, STDIN_BYTES_MAX, USER_BYTES_MAX, WORD_BYTES_MAX, WORKING_DIRECTORY_BYTES_MAX,
+    NAME_BYTES_MAX, OUTPUT_TAIL_BYTES_MAX, PRIORITY_MAX, QUEUE_BYTES_MAX, RETRYABLE_EXIT_CODES_MAX, SLOTS_MAX,
+    SPAN_MS_MAX, WORD_BYTES_MAX,
 };
 use crate::refusal::{ErrorBody, ErrorCode};
 
@@ -27,16 +27,11 @@ impl JobRequest {
     /// The refusal that the server would give: `invalid_request` or `limit_exceeded`.
     pub fn check(&self) -> Checked {
         self.check_tty()?;
-        match &self.function {
-            Some(function) => self.check_function(function)?,
-            None => self.check_command()?,
-        }
+        self.check_program()?;
         self.check_names()?;
-        self.check_env()?;
         self.check_secrets()?;
         self.check_labels()?;
         self.check_demand()?;
-        self.check_limits()?;
         self.check_policy()?;
         self.check_start()?;
         self.check_counted()?;
@@ -44,7 +39,6 @@ impl JobRequest {
         self.check_key()?;
         self.check_after()?;
         self.check_notify()?;
-        at_most("stdin bytes", self.stdin.len(), STDIN_BYTES_MAX)?;
         at_most_u64("kill_grace_ms", self.kill_grace_ms, SPAN_MS_MAX)?;
         at_most_u64("output_tail_bytes", self.output_tail_bytes.into(), OUTPUT_TAIL_BYTES_MAX.into())
     }
@@ -87,18 +81,22 @@ impl JobRequest {
         }
     }
 
-    fn check_command(&self) -> Checked {
-        if self.command.first().is_none_or(String::is_empty) {
-            return Err(invalid("the command is empty", "Name a program, for example: \"command\": [\"true\"]"));
+    fn check_program(&self) -> Checked {
+        let options = ProgramOptions::of(self);
+        match &self.function {
+            Some(function) => self.check_function(function, &options)?,
+            None => program::command(&self.command).map_err(ProgramFault::refusal)?,
         }
-        at_most("command words", self.command.len(), COMMAND_WORDS_MAX)?;
-        at_most("command bytes", self.command.iter().map(|word| word.len() + 1).sum(), COMMAND_BYTES_MAX)?;
         self.check_words()?;
-        self.command.iter().try_for_each(|word| without_nul("command", word))
+        program::env(&self.env)
+            .and_then(|()| program::working_directory(self.working_directory.as_deref()))
+            .and_then(|()| program::stdin(&self.stdin))
+            .and_then(|()| options.check())
+            .map_err(ProgramFault::refusal)
     }
 
     /// A function runs within the process of its worker, which has all that a process has.
-    fn check_function(&self, function: &Function) -> Checked {
+    fn check_function(&self, function: &Function, options: &ProgramOptions) -> Checked {
         if !self.command.is_empty() {
             return Err(invalid("it has a command and a function", "Leave one of them out."));
         }
@@ -108,14 +106,13 @@ impl JobRequest {
         let of_a_process = [
             ("env", !self.env.is_empty()),
             ("working_directory", self.working_directory.is_some()),
-            ("limits", self.limits != Limits::default()),
-            ("run_as", self.run_as.is_some()),
             ("resources.cpu_milli", self.resources.cpu_milli != 0),
             ("resources.memory_bytes", self.resources.memory_bytes != 0),
             ("counted_resources", !self.counted_resources.is_empty()),
         ];
-        match of_a_process.into_iter().find(|(_, is_given)| *is_given) {
-            Some((field, _)) => {
+        let given = of_a_process.into_iter().find_map(|(field, is_given)| is_given.then_some(field));
+        match given.or_else(|| options.only_for_commands()) {
+            Some(field) => {
                 let message = format!("{field} is only for commands, and this job is a function");
                 Err(invalid(message, "Leave it out: a function runs within its worker, and gets only its input."))
             }
@@ -130,13 +127,6 @@ impl JobRequest {
         }
         at_most("queue bytes", self.queue.len(), QUEUE_BYTES_MAX)?;
         check_name("queue", &self.queue)?;
-        if let Some(directory) = &self.working_directory {
-            at_most("working_directory bytes", directory.len(), WORKING_DIRECTORY_BYTES_MAX)?;
-            without_nul("working_directory", directory)?;
-            if !directory.starts_with('/') {
-                return Err(invalid("the working directory is not an absolute path", "Begin it with a slash."));
-            }
-        }
         if self.idempotency_key.as_deref() == Some("") {
             return Err(invalid("idempotency_key is empty", "Leave it out, or use a unique text, such as a UUID."));
         }
@@ -144,26 +134,13 @@ impl JobRequest {
         at_most("idempotency_key bytes", key_bytes, IDEMPOTENCY_KEY_BYTES_MAX)
     }
 
-    fn check_env(&self) -> Checked {
-        at_most("env variables", self.env.len(), ENV_COUNT_MAX)?;
-        let bytes = |(name, value): (&String, &String)| name.len() + value.len() + 2;
-        at_most("env bytes", self.env.iter().map(bytes).sum(), ENV_BYTES_MAX)?;
-        for (name, value) in &self.env {
-            check_key("the environment variable", name)?;
-            without_nul("env", value)?;
-            if name.starts_with(RESERVED_PREFIX) {
-                let message = format!("the environment variable {name} is reserved for Quorla");
-                return Err(invalid(message, "Use a name that does not begin with QUORLA."));
-            }
-        }
-        Ok(())
-    }
-
     fn check_labels(&self) -> Checked {
         at_most("labels", self.labels.len(), LABELS_MAX)?;
         for (name, value) in &self.labels {
             check_label_name(name)?;
-            without_nul("labels", value)?;
+            if value.contains('\0') {
+                return Err(holds_nul("labels"));
+            }
             at_most("label value bytes", value.len(), LABEL_VALUE_BYTES_MAX)?;
         }
         Ok(())
@@ -178,33 +155,6 @@ impl JobRequest {
         at_most("constraints, with those that limits imply", self.constraints.len() + implied, CONSTRAINTS_MAX)?;
         self.constraints.iter().try_for_each(check_constraint)?;
         at_most("constraint bytes", self.constraints.iter().map(constraint_bytes).sum(), CONSTRAINT_BYTES_MAX)
-    }
-
-    fn check_limits(&self) -> Checked {
-        let limits = &self.limits;
-        for (name, value, least, most) in [
-            ("limits.cpu_milli", limits.cpu_milli.map(u64::from), CPU_LIMIT_MILLI_MIN, CPU_LIMIT_MILLI_MAX),
-            ("limits.memory_bytes", limits.memory_bytes, MEMORY_LIMIT_BYTES_MIN, LIMIT_BYTES_MAX),
-            ("limits.processes", limits.processes.map(u64::from), 1, PROCESSES_LIMIT_MAX),
-            ("limits.open_files", limits.open_files.map(u64::from), OPEN_FILES_LIMIT_MIN, OPEN_FILES_LIMIT_MAX),
-            ("limits.file_bytes", limits.file_bytes, 0, LIMIT_BYTES_MAX),
-            ("limits.core_bytes", limits.core_bytes, 0, LIMIT_BYTES_MAX),
-        ] {
-            at_most_u64(name, value.unwrap_or(0), most)?;
-            if let Some(value) = value.filter(|value| *value < least) {
-                let message = format!("submit a job: {name} is {value}, the minimum is {least}");
-                return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint(format!("Raise {name} to {least}.")));
-            }
-        }
-        let Some(user) = &self.run_as else {
-            return Ok(());
-        };
-        at_most("run_as bytes", user.len(), USER_BYTES_MAX)?;
-        without_nul("run_as", user)?;
-        match user.is_empty() {
-            true => Err(invalid("run_as is empty", "Name a user of the node, or uid:gid.")),
-            false => Ok(()),
-        }
     }
 
     fn check_policy(&self) -> Checked {
@@ -241,10 +191,15 @@ fn check_name(what: &str, name: &str) -> Checked {
 
 /// Of labels and variables.
 pub(super) fn check_key(what: &str, key: &str) -> Checked {
-    if key.is_empty() || key.contains(['=', '\0']) {
-        return Err(invalid(format!("{what} {key:?} has no valid name"), "A name must not be empty or contain `=`."));
-    }
-    Ok(())
+    if is_key(key) { Ok(()) } else { Err(invalid_key(what, key)) }
+}
+
+pub(super) fn is_key(key: &str) -> bool {
+    !key.is_empty() && !key.contains(['=', '\0'])
+}
+
+pub(super) fn invalid_key(what: &str, key: &str) -> ErrorBody {
+    invalid(format!("{what} {key:?} has no valid name"), "A name must not be empty or contain `=`.")
 }
 
 fn check_label_name(name: &str) -> Checked {
@@ -275,24 +230,25 @@ fn values(constraint: &Constraint) -> &[String] {
     }
 }
 
-fn without_nul(what: &str, text: &str) -> Checked {
-    if text.contains('\0') {
-        return Err(invalid(format!("{what} holds a NUL byte"), "Linux can't pass it to a program."));
-    }
-    Ok(())
+pub(super) fn holds_nul(what: &str) -> ErrorBody {
+    invalid(format!("{what} holds a NUL byte"), "Linux can't pass it to a program.")
+}
+
+pub(super) fn widen(number: usize) -> u64 {
+    u64::try_from(number).unwrap_or(u64::MAX)
 }
 
 pub(super) fn at_most(name: &str, actual: usize, bound: usize) -> Checked {
-    let widen = |n: usize| u64::try_from(n).unwrap_or(u64::MAX);
     at_most_u64(name, widen(actual), widen(bound))
 }
 
 pub(super) fn at_most_u64(name: &str, actual: u64, bound: u64) -> Checked {
-    if actual <= bound {
-        return Ok(());
-    }
+    if actual <= bound { Ok(()) } else { Err(too_much(name, actual, bound)) }
+}
+
+pub(super) fn too_much(name: &str, actual: u64, bound: u64) -> ErrorBody {
     let message = format!("submit a job: {name} is {actual}, the limit is {bound}");
-    Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint(format!("Reduce {name} to {bound} or less.")))
+    ErrorBody::new(ErrorCode::LimitExceeded, message).hint(format!("Reduce {name} to {bound} or less."))
 }
 
 pub(super) fn invalid(message: impl std::fmt::Display, hint: &str) -> ErrorBody {
@@ -302,9 +258,10 @@ pub(super) fn invalid(message: impl std::fmt::Display, hint: &str) -> ErrorBody 
 #[cfg(test)]
 mod tests {
     use super::{
-        ATTEMPTS_MAX, COMMAND_WORDS_MAX, ErrorCode, Function, IDEMPOTENCY_KEY_BYTES_MAX, JobRequest, LABELS_MAX,
-        OUTPUT_TAIL_BYTES_MAX, SLOTS_MAX, STDIN_BYTES_MAX, WORD_BYTES_MAX,
+        ATTEMPTS_MAX, ErrorCode, Function, IDEMPOTENCY_KEY_BYTES_MAX, JobRequest, LABELS_MAX, OUTPUT_TAIL_BYTES_MAX,
+        SLOTS_MAX, WORD_BYTES_MAX,
     };
+    use crate::limits::{COMMAND_WORDS_MAX, STDIN_BYTES_MAX};
 
     fn check(code: ErrorCode, named: &str, change: impl FnOnce(&mut JobRequest)) {
         let mut job = JobRequest::new(["true"]);

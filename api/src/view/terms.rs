@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::job::program::{Program, ProgramOptions};
 use crate::job::{
-    After, Constraint, CountedResources, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts, Tty,
+    After, Constraint, CountedResources, JobRequest, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts, Tty,
 };
 
 /// The terms of a job, beside its command and its place in the queue. Standard input is told by its size.
@@ -59,4 +60,35 @@ pub struct JobTerms {
     /// Its terminal, if it is a session.
     #[serde(default)]
     pub tty: Option<Box<Tty>>,
+}
+
+/// The terms of a job that has this program, and defaults for everything else.
+impl From<Program> for JobTerms {
+    fn from(program: Program) -> Self {
+        let Program { command: _, env, working_directory, stdin, options } = program;
+        let ProgramOptions { limits, run_as } = options;
+        let usual = JobRequest::new(Vec::<String>::new());
+        Self {
+            env,
+            working_directory,
+            stdin_bytes: u64::try_from(stdin.len()).unwrap_or(u64::MAX),
+            limits,
+            run_as,
+            resources: usual.resources,
+            constraints: usual.constraints,
+            retry: usual.retry,
+            timeouts: usual.timeouts,
+            not_before_ms: usual.not_before_ms,
+            kill_signal: Some(usual.kill_signal),
+            kill_grace_ms: usual.kill_grace_ms,
+            output_tail_bytes: usual.output_tail_bytes.into(),
+            counted_resources: usual.counted_resources,
+            restart: usual.restart,
+            key: usual.key,
+            after: usual.after,
+            secrets: usual.secrets,
+            notify: usual.notify,
+            tty: usual.tty,
+        }
+    }
 }

@@ -278,8 +278,8 @@ fn check_tasks(spec: &JobSpec, tasks: &Tasks, running_max: Option<u32>) -> Resul
 /// Whether every task stays within the bounds of a job, whatever its item.
 fn check_widest(spec: &JobSpec, item_bytes_max: u32) -> Result<(), SpecFault> {
     match spec.demand.calls_function() {
-        true => within(Limit::StdinBytes, array::widest_input(&spec.stdin, item_bytes_max)),
-        false => within(Limit::ArgumentBytes, array::widest(&spec.command, item_bytes_max)),
+        true => within(Limit::StdinBytes, array::widest_input(spec.program.stdin.as_bytes(), item_bytes_max)),
+        false => within(Limit::ArgumentBytes, array::widest(&spec.program.command, item_bytes_max)),
     }
 }
 

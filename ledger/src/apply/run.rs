@@ -169,13 +169,13 @@ impl<R: Records> Transaction<'_, R> {
 
     /// Accepts the job or array of a step, if there is room. It continues that of an earlier run, if that is still kept.
     fn start_step(&mut self, run: &JobRecord, planned: &PlannedStep, former: Option<JobId>) -> Result<JobId, Refusal> {
-        let JobSpec { stdin, mut origin, .. } = self.spec(run.id);
+        let JobSpec { program, mut origin, .. } = self.spec(run.id);
         origin.iter_mut().for_each(|origin| origin.run = Some(run.id));
         let mut spec = JobSpec { origin, ..planned.spec.clone() };
-        if spec.stdin.is_empty() {
-            spec.set_input(stdin);
+        if spec.program.stdin.is_empty() {
+            spec.set_input(program.stdin.into_bytes());
         }
-        let input_bytes = spec.stdin.len();
+        let input_bytes = spec.program.stdin.len();
         let kind = if planned.tasks.is_some() { JobId::array_from_parts } else { JobId::from_parts };
         let own = self.own_request(run.principal, run.seed, kind);
         let repeated = former.map(|of| {
@@ -218,6 +218,7 @@ impl<R: Records> Transaction<'_, R> {
 impl JobSpec {
     /// Sets its standard input. A function gets JSON even if there is no input.
     pub(super) fn set_input(&mut self, input: Vec<u8>) {
-        self.stdin = if input.is_empty() && self.demand.calls_function() { b"null".to_vec() } else { input };
+        self.program.stdin =
+            if input.is_empty() && self.demand.calls_function() { "null".into() } else { input.into() };
     }
 }

@@ -120,7 +120,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         let work = array::task_work(&|key| self.read_bytes(key), array.task_at(index));
         let (_, mut spec) = work.ok_or(Refusal::JobIsUnknown)?;
-        spec.env.insert(INDEX_VARIABLE.to_owned(), index.to_string());
+        spec.program.env.insert(INDEX_VARIABLE.to_owned(), index.to_string());
         Ok(spec)
     }
 

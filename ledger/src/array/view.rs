@@ -55,8 +55,8 @@ pub fn task_work(read: &dyn Fn(&[u8]) -> Option<Vec<u8>>, task: JobId) -> Option
     let mut spec: JobSpec = record(read, &tables::spec(array))?;
     let item = item(read, &kept.record, index)?;
     match spec.demand.calls_function() {
-        true => spec.stdin = expand_input(spec.stdin, &item),
-        false => spec.command = expand(spec.command, &item),
+        true => spec.program.stdin = expand_input(spec.program.stdin.into_bytes(), &item).into(),
+        false => spec.program.command = expand(spec.program.command, &item),
     }
     Some((job, spec))
 }

@@ -4,11 +4,12 @@
 
 use std::collections::BTreeMap;
 
+use quorla_api::program::check::{self as program, ProgramFault, Quantity};
 use serde::{Deserialize, Serialize};
 
-use super::{Backoff, Constraint, JobSpec, LabelRule};
+use super::{Backoff, Constraint, JobSpec, LabelRule, Program};
 use crate::{
-    limits::{AFTER_MAX, CPU_LIMIT_MILLI_MIN, Limit, MEMORY_LIMIT_BYTES_MIN, OPEN_FILES_LIMIT_MIN},
+    limits::{AFTER_MAX, Limit},
     units::to_u64,
 };
 
@@ -88,12 +89,15 @@ impl JobSpec {
         name(&self.name)?;
         name(&self.queue)?;
         within(Limit::Priority, u64::from(self.priority))?;
-        self.check_command()?;
-        self.check_environment()?;
-        quorla_api::check_job_secrets(&self.secrets, &self.env).map_err(|_| SpecFault::SecretsAreInvalid)?;
-        within(Limit::StdinBytes, to_u64(self.stdin.len()))?;
+        // The order decides which fault a refusal names, so it is the same in every version.
+        let Program { command, env, working_directory, stdin, options } = &self.program;
+        program::command(command)?;
+        program::env(env)?;
+        program::working_directory(working_directory.as_deref())?;
+        quorla_api::check_job_secrets(&self.secrets, env).map_err(|_| SpecFault::SecretsAreInvalid)?;
+        program::stdin(stdin)?;
         self.check_demand()?;
-        self.check_limits()?;
+        options.check()?;
         self.check_retry()?;
         self.check_spans()?;
         if self.kill.signal == 0 {
@@ -114,33 +118,6 @@ impl JobSpec {
         labels(&self.labels)
     }
 
-    fn check_command(&self) -> Checked {
-        if self.command.first().is_none_or(String::is_empty) {
-            return Err(SpecFault::CommandIsEmpty);
-        }
-        within(Limit::Arguments, to_u64(self.command.len()))?;
-        within(Limit::ArgumentBytes, self.command.iter().map(|argument| to_u64(argument.len()) + 1).sum())?;
-        self.command.iter().try_for_each(|argument| no_nul(argument))
-    }
-
-    fn check_environment(&self) -> Checked {
-        within(Limit::EnvVars, to_u64(self.env.len()))?;
-        within(Limit::EnvBytes, self.env.iter().map(|(key, value)| to_u64(key.len() + value.len()) + 2).sum())?;
-        for (variable, value) in &self.env {
-            key(variable)?;
-            no_nul(value)?;
-            if variable.starts_with("QUORLA") {
-                return Err(SpecFault::VariableIsReserved(variable.clone()));
-            }
-        }
-        let Some(path) = &self.working_directory else {
-            return Ok(());
-        };
-        within(Limit::PathBytes, to_u64(path.len()))?;
-        no_nul(path)?;
-        if path.starts_with('/') { Ok(()) } else { Err(SpecFault::PathIsRelative(path.clone())) }
-    }
-
     fn check_demand(&self) -> Checked {
         if self.demand.resources.slots == 0 {
             return Err(SpecFault::SlotsAreZero);
@@ -151,21 +128,6 @@ impl JobSpec {
         self.check_function()?;
         // Different demands stay in memory, up to `DEMANDS_MAX` of them.
         within(Limit::ConstraintBytes, self.demand.constraints.iter().map(constraint_bytes).sum())
-    }
-
-    fn check_limits(&self) -> Checked {
-        let limits = &self.limits;
-        between(Limit::CpuLimitMilli, CPU_LIMIT_MILLI_MIN, limits.cpu_milli.map(u64::from))?;
-        between(Limit::MemoryLimitBytes, MEMORY_LIMIT_BYTES_MIN, limits.memory_bytes)?;
-        between(Limit::ProcessesLimit, 1, limits.processes.map(u64::from))?;
-        between(Limit::OpenFilesLimit, OPEN_FILES_LIMIT_MIN, limits.open_files.map(u64::from))?;
-        between(Limit::FileLimitBytes, 0, limits.file_bytes)?;
-        between(Limit::CoreLimitBytes, 0, limits.core_bytes)?;
-        let Some(user) = &self.run_as else {
-            return Ok(());
-        };
-        within(Limit::UserBytes, to_u64(user.len()))?;
-        if user.is_empty() || user.contains('\0') { Err(SpecFault::UserIsInvalid(user.clone())) } else { Ok(()) }
     }
 
     fn check_retry(&self) -> Checked {
@@ -185,6 +147,41 @@ impl JobSpec {
         let timeouts = [self.timeouts.queue_ms, self.timeouts.attempt_ms, self.timeouts.job_ms];
         let spans = [Some(base_ms), Some(max_ms), Some(self.kill.grace.0)];
         timeouts.into_iter().chain(spans).flatten().try_for_each(|span| within(Limit::SpanMs, span))
+    }
+}
+
+impl From<ProgramFault> for SpecFault {
+    fn from(fault: ProgramFault) -> Self {
+        match fault {
+            ProgramFault::TooMuch { quantity, actual } => Self::TooMuch { limit: limit(quantity), actual },
+            ProgramFault::TooLittle { quantity, actual } => {
+                Self::TooLittle { limit: limit(quantity), least: *quantity.range().start(), actual }
+            }
+            ProgramFault::CommandIsEmpty => Self::CommandIsEmpty,
+            ProgramFault::HasNul(_) => Self::HasNul,
+            ProgramFault::VariableIsInvalid(name) => Self::KeyIsInvalid(name),
+            ProgramFault::VariableIsReserved(name) => Self::VariableIsReserved(name),
+            ProgramFault::DirectoryIsRelative(path) => Self::PathIsRelative(path),
+            ProgramFault::UserIsInvalid(user) => Self::UserIsInvalid(user),
+        }
+    }
+}
+
+const fn limit(quantity: Quantity) -> Limit {
+    match quantity {
+        Quantity::CommandWords => Limit::Arguments,
+        Quantity::CommandBytes => Limit::ArgumentBytes,
+        Quantity::EnvVariables => Limit::EnvVars,
+        Quantity::EnvBytes => Limit::EnvBytes,
+        Quantity::DirectoryBytes => Limit::PathBytes,
+        Quantity::StdinBytes => Limit::StdinBytes,
+        Quantity::CpuMilli => Limit::CpuLimitMilli,
+        Quantity::MemoryBytes => Limit::MemoryLimitBytes,
+        Quantity::Processes => Limit::ProcessesLimit,
+        Quantity::OpenFiles => Limit::OpenFilesLimit,
+        Quantity::FileBytes => Limit::FileLimitBytes,
+        Quantity::CoreBytes => Limit::CoreLimitBytes,
+        Quantity::UserBytes => Limit::UserBytes,
     }
 }
 

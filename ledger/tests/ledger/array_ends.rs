@@ -120,14 +120,14 @@ fn a_retry_of_what_succeeded_is_refused() {
 #[test]
 fn a_task_is_retried_as_a_job_of_its_own() {
     let (mut world, ..) = World::with_node(1);
-    let array = world.submit_array(spec(|spec| spec.command = vec!["work".into(), "n={}".into()]), 2);
+    let array = world.submit_array(spec(|spec| spec.program.command = vec!["work".into(), "n={}".into()]), 2);
     let retry = world.retry(array.task_at(1));
     assert_eq!(world.refused(retry), Refusal::JobIsLive);
     world.run_out(array, &[1]);
     let retry = world.retry(array.task_at(1));
     let Reply::Submitted { job } = world.run(retry) else { panic!("not accepted") };
     let specs: Vec<JobSpec> = world.all(Table::Specs);
-    let own = specs.iter().find(|spec| spec.command == ["work", "n=1"]).expect("its own command");
-    assert_eq!(own.env["QUORLA_ARRAY_INDEX"], "1");
+    let own = specs.iter().find(|spec| spec.program.command == ["work", "n=1"]).expect("its own command");
+    assert_eq!(own.program.env["QUORLA_ARRAY_INDEX"], "1");
     assert_eq!(world.job(job).retry_of, Some(array.task_at(1)));
 }

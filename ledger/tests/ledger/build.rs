@@ -7,7 +7,7 @@ use quorla_ledger::{
     ids::{BootId, NodeId, NodeKey, Principal, RootId},
     limits::FUNCTION_LABEL_PREFIX,
     outcome::{AttemptEnd, Exit, Usage},
-    spec::{Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Resources, RetryPolicy, Timeouts},
+    spec::{Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Program, Resources, RetryPolicy, Timeouts},
     trust::NewRoot,
     units::{Bytes, MilliCpu, Millis},
 };
@@ -21,13 +21,8 @@ pub(crate) fn plain() -> JobSpec {
         name: "job".into(),
         queue: "default".into(),
         priority: 50,
-        command: vec!["true".into()],
-        env: BTreeMap::new(),
-        working_directory: None,
-        stdin: Vec::new(),
+        program: Program::new(["true"]),
         demand: Demand { resources: slots(1), constraints: Vec::new(), node: None },
-        limits: Limits::default(),
-        run_as: None,
         retry: RetryPolicy {
             attempts_max: 1,
             backoff: Backoff::Fixed { delay_ms: 0 },
@@ -118,7 +113,7 @@ pub(crate) fn worker(n: u8, boot: u128, count: u32, functions: &[(&str, &str)]) 
 /// A call of this function, in any version.
 pub(crate) fn call(function: &str) -> JobSpec {
     let spec = bound_to(&format!("{FUNCTION_LABEL_PREFIX}{function}"), LabelRule::Exists);
-    JobSpec { command: vec![function.into()], ..spec }
+    JobSpec { program: Program::new([function]), ..spec }
 }
 
 /// Root number `n`.

@@ -78,7 +78,7 @@ impl World {
 
     pub(crate) fn input_of(&self, job: JobId) -> String {
         let Stored::V1::<JobSpec>(spec) = codec::decode(&self.tables.read(&tables::spec(job)).unwrap()).unwrap();
-        String::from_utf8(spec.stdin).unwrap()
+        String::from_utf8(spec.program.stdin.into_bytes()).unwrap()
     }
 
     fn deliver_cluster_events(&mut self) {

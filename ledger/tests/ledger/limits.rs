@@ -31,12 +31,12 @@ fn with(limit: Limit, amount: u64) -> JobSpec {
     let small = |amount: u64| u8::try_from(amount).unwrap();
     spec(|spec| match limit {
         Limit::NameBytes => spec.name = text(amount),
-        Limit::Arguments => spec.command = vec!["x".into(); amount as usize],
-        Limit::ArgumentBytes => spec.command = vec!["x".into(), text(amount - 3)],
-        Limit::EnvVars => spec.env = texts(amount).map(|key| (key, String::new())).collect(),
-        Limit::EnvBytes => drop(spec.env.insert("KEY".into(), text(amount - 5))),
-        Limit::PathBytes => spec.working_directory = Some(format!("/{}", text(amount - 1))),
-        Limit::StdinBytes => spec.stdin = vec![0; amount as usize],
+        Limit::Arguments => spec.program.command = vec!["x".into(); amount as usize],
+        Limit::ArgumentBytes => spec.program.command = vec!["x".into(), text(amount - 3)],
+        Limit::EnvVars => spec.program.env = texts(amount).map(|key| (key, String::new())).collect(),
+        Limit::EnvBytes => drop(spec.program.env.insert("KEY".into(), text(amount - 5))),
+        Limit::PathBytes => spec.program.working_directory = Some(format!("/{}", text(amount - 1))),
+        Limit::StdinBytes => spec.program.stdin = vec![0; amount as usize].into(),
         Limit::Labels => spec.labels = texts(amount).map(|key| (key, String::new())).collect(),
         Limit::LabelBytes => drop(spec.labels.insert("label".into(), text(amount))),
         Limit::Constraints => spec.demand.constraints = texts(amount).map(exists).collect(),
@@ -50,13 +50,13 @@ fn with(limit: Limit, amount: u64) -> JobSpec {
         Limit::SpanMs => spec.timeouts.queue_ms = Some(amount),
         Limit::OutputTailBytes => spec.output_tail_bytes = u32::try_from(amount).unwrap(),
         Limit::Signal => spec.kill.signal = small(amount),
-        Limit::CpuLimitMilli => spec.limits.cpu_milli = Some(u32::try_from(amount).unwrap()),
-        Limit::MemoryLimitBytes => spec.limits.memory_bytes = Some(amount),
-        Limit::ProcessesLimit => spec.limits.processes = Some(u32::try_from(amount).unwrap()),
-        Limit::OpenFilesLimit => spec.limits.open_files = Some(u32::try_from(amount).unwrap()),
-        Limit::FileLimitBytes => spec.limits.file_bytes = Some(amount),
-        Limit::CoreLimitBytes => spec.limits.core_bytes = Some(amount),
-        Limit::UserBytes => spec.run_as = Some(text(amount)),
+        Limit::CpuLimitMilli => spec.program.options.limits.cpu_milli = Some(u32::try_from(amount).unwrap()),
+        Limit::MemoryLimitBytes => spec.program.options.limits.memory_bytes = Some(amount),
+        Limit::ProcessesLimit => spec.program.options.limits.processes = Some(u32::try_from(amount).unwrap()),
+        Limit::OpenFilesLimit => spec.program.options.limits.open_files = Some(u32::try_from(amount).unwrap()),
+        Limit::FileLimitBytes => spec.program.options.limits.file_bytes = Some(amount),
+        Limit::CoreLimitBytes => spec.program.options.limits.core_bytes = Some(amount),
+        Limit::UserBytes => spec.program.options.run_as = Some(text(amount)),
         Limit::IdempotencyKeyBytes | Limit::ReasonBytes => unreachable!("a bound of requests, not of specifications"),
         Limit::Tasks | Limit::ItemBytes | Limit::ItemsBytes | Limit::ItemsAtOnce | Limit::ItemsAtOnceBytes => {
             unreachable!("a bound of arrays")
@@ -145,34 +145,62 @@ fn what_makes_no_sense_is_refused() {
     type Change = fn(&mut JobSpec);
     let too_little = |limit, least, actual| SpecFault::TooLittle { limit, least, actual };
     let rows: [(SpecFault, Change); 23] = [
-        (too_little(Limit::CpuLimitMilli, 10, 9), |spec| spec.limits.cpu_milli = Some(9)),
-        (too_little(Limit::MemoryLimitBytes, 1 << 20, 4_096), |spec| spec.limits.memory_bytes = Some(4_096)),
-        (too_little(Limit::ProcessesLimit, 1, 0), |spec| spec.limits.processes = Some(0)),
-        (too_little(Limit::OpenFilesLimit, 4, 3), |spec| spec.limits.open_files = Some(3)),
-        (SpecFault::UserIsInvalid(String::new()), |spec| spec.run_as = Some(String::new())),
-        (SpecFault::CommandIsEmpty, |spec| spec.command.clear()),
-        (SpecFault::CommandIsEmpty, |spec| spec.command[0].clear()),
+        (too_little(Limit::CpuLimitMilli, 10, 9), |spec| spec.program.options.limits.cpu_milli = Some(9)),
+        (too_little(Limit::MemoryLimitBytes, 1 << 20, 4_096), |spec| {
+            spec.program.options.limits.memory_bytes = Some(4_096)
+        }),
+        (too_little(Limit::ProcessesLimit, 1, 0), |spec| spec.program.options.limits.processes = Some(0)),
+        (too_little(Limit::OpenFilesLimit, 4, 3), |spec| spec.program.options.limits.open_files = Some(3)),
+        (SpecFault::UserIsInvalid(String::new()), |spec| spec.program.options.run_as = Some(String::new())),
+        (SpecFault::CommandIsEmpty, |spec| spec.program.command.clear()),
+        (SpecFault::CommandIsEmpty, |spec| spec.program.command[0].clear()),
         (SpecFault::SlotsAreZero, |spec| spec.demand.resources.slots = 0),
         (SpecFault::AttemptsAreZero, |spec| spec.retry.attempts_max = 0),
         (SpecFault::SignalIsZero, |spec| spec.kill.signal = 0),
         (SpecFault::NameIsInvalid(String::new()), |spec| spec.name.clear()),
         (SpecFault::NameIsInvalid("a\nb".into()), |spec| spec.name = "a\nb".into()),
         (SpecFault::NameIsInvalid("a;b".into()), |spec| spec.queue = "a;b".into()),
-        (SpecFault::KeyIsInvalid(String::new()), |spec| drop(spec.env.insert(String::new(), "x".into()))),
-        (SpecFault::KeyIsInvalid("A=B".into()), |spec| drop(spec.env.insert("A=B".into(), "x".into()))),
+        (SpecFault::KeyIsInvalid(String::new()), |spec| drop(spec.program.env.insert(String::new(), "x".into()))),
+        (SpecFault::KeyIsInvalid("A=B".into()), |spec| drop(spec.program.env.insert("A=B".into(), "x".into()))),
         (SpecFault::KeyIsInvalid("a\0".into()), |spec| drop(spec.labels.insert("a\0".into(), "x".into()))),
         (SpecFault::KeyIsInvalid(String::new()), |spec| spec.demand.constraints.push(exists(String::new()))),
-        (SpecFault::HasNul, |spec| spec.command.push("a\0".into())),
-        (SpecFault::HasNul, |spec| drop(spec.env.insert("A".into(), "\0".into()))),
-        (SpecFault::HasNul, |spec| spec.working_directory = Some("/\0".into())),
+        (SpecFault::HasNul, |spec| spec.program.command.push("a\0".into())),
+        (SpecFault::HasNul, |spec| drop(spec.program.env.insert("A".into(), "\0".into()))),
+        (SpecFault::HasNul, |spec| spec.program.working_directory = Some("/\0".into())),
         (SpecFault::HasNul, |spec| drop(spec.labels.insert("a".into(), "\0".into()))),
-        (SpecFault::PathIsRelative("tmp".into()), |spec| spec.working_directory = Some("tmp".into())),
-        (SpecFault::VariableIsReserved("QUORLA_X".into()), |spec| drop(spec.env.insert("QUORLA_X".into(), "1".into()))),
+        (SpecFault::PathIsRelative("tmp".into()), |spec| spec.program.working_directory = Some("tmp".into())),
+        (SpecFault::VariableIsReserved("QUORLA_X".into()), |spec| {
+            drop(spec.program.env.insert("QUORLA_X".into(), "1".into()))
+        }),
     ];
     for (fault, change) in rows {
         assert_eq!(spec(change).check(), Err(fault));
     }
     assert_eq!(plain().check(), Ok(()));
+}
+
+#[test]
+fn of_several_faults_the_same_one_is_named_as_in_released_versions() {
+    type Change = fn(&mut JobSpec);
+    let stdin = SpecFault::TooMuch { limit: Limit::StdinBytes, actual: 1 << 21 };
+    let in_order: [(SpecFault, Change); 9] = [
+        (SpecFault::CommandIsEmpty, |spec| spec.program.command.clear()),
+        (SpecFault::HasNul, |spec| drop(spec.program.env.insert("A".into(), "\0".into()))),
+        (SpecFault::PathIsRelative("tmp".into()), |spec| spec.program.working_directory = Some("tmp".into())),
+        (SpecFault::SecretsAreInvalid, |spec| drop(spec.secrets.insert(String::new(), "db".into()))),
+        (stdin, |spec| spec.program.stdin = vec![0; 1 << 21].into()),
+        (SpecFault::SlotsAreZero, |spec| spec.demand.resources.slots = 0),
+        (SpecFault::TooLittle { limit: Limit::ProcessesLimit, least: 1, actual: 0 }, |spec| {
+            spec.program.options.limits.processes = Some(0);
+        }),
+        (SpecFault::UserIsInvalid(String::new()), |spec| spec.program.options.run_as = Some(String::new())),
+        (SpecFault::AttemptsAreZero, |spec| spec.retry.attempts_max = 0),
+    ];
+    let mut faulty = plain();
+    for (fault, change) in in_order.into_iter().rev() {
+        change(&mut faulty);
+        assert_eq!(faulty.check(), Err(fault));
+    }
 }
 
 #[test]
@@ -234,10 +262,10 @@ fn the_largest_commands_fit_their_bound() {
     for limit in [Limit::ArgumentBytes, Limit::EnvBytes, Limit::PathBytes, Limit::StdinBytes, Limit::ConstraintBytes] {
         let other = with(limit, limit.max());
         match limit {
-            Limit::ArgumentBytes => largest.command = other.command,
-            Limit::EnvBytes => largest.env = other.env,
-            Limit::PathBytes => largest.working_directory = other.working_directory,
-            Limit::StdinBytes => largest.stdin = other.stdin,
+            Limit::ArgumentBytes => largest.program.command = other.program.command,
+            Limit::EnvBytes => largest.program.env = other.program.env,
+            Limit::PathBytes => largest.program.working_directory = other.program.working_directory,
+            Limit::StdinBytes => largest.program.stdin = other.program.stdin,
             _ => largest.demand = other.demand,
         }
     }

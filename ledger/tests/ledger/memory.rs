@@ -41,7 +41,7 @@ fn a_queued_job_costs_little_memory() {
             spec.timeouts.queue_ms = Some(60_000);
             spec.timeouts.job_ms = Some(90_000);
             spec.name = "a name of some length: it stays on disk".into();
-            spec.stdin = vec![0; 100];
+            spec.program.stdin = vec![0; 100].into();
         })
     });
     check("with a thousand different demands", |n| spec(|spec| spec.demand.resources.memory.0 = u64::from(n % 1_000)));

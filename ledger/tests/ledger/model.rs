@@ -194,7 +194,7 @@ impl Model {
     }
 
     fn submit(&mut self, submit: &Submit, reply: &Reply, sight: &Sight) {
-        let is_odd = calls_function(&submit.spec) && submit.spec.command.len() != 1;
+        let is_odd = calls_function(&submit.spec) && submit.spec.program.command.len() != 1;
         if submit.spec.priority > 100 || is_odd {
             return assert!(matches!(reply, Reply::Refused(Refusal::SpecIsInvalid(_))), "{reply:?}");
         }

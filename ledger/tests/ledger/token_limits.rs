@@ -232,7 +232,8 @@ fn the_quota_counts_live_jobs_and_tasks_on_every_path() {
 fn the_quota_of_bytes_counts_jobs_and_uploads() {
     let mut world = World::limited(TokenLimits { live_bytes_max: Some(3_000), ..TokenLimits::default() });
     let is_exceeded = |refusal| matches!(refusal, Refusal::Token(TokenRefusal::BytesExceedQuota { max: 3_000, .. }));
-    let large = JobSpec { stdin: vec![0; 2_000], ..plain() };
+    let mut large = plain();
+    large.program.stdin = vec![0; 2_000].into();
     let first = world.submit(large.clone());
     assert!(is_exceeded(world.refuse_submit(large.clone())));
     let upload = world.submission_of_array(plain(), 1).request.id;

@@ -174,7 +174,7 @@ fn items_must_fit_the_command_that_they_become_part_of() {
     let upload = world.upload_id();
     let tasks = world.uploaded(upload, vec!["x".repeat(4_096)]);
     let mut submit = world.array_of(upload, tasks);
-    submit.spec = spec(|spec| spec.command = vec!["echo".into(), "{}".repeat(65)]);
+    submit.spec = spec(|spec| spec.program.command = vec!["echo".into(), "{}".repeat(65)]);
     let refused = world.refused(Command::SubmitArray(submit));
     assert!(matches!(refused, Refusal::SpecIsInvalid(SpecFault::TooMuch { limit: Limit::ArgumentBytes, .. })));
 }

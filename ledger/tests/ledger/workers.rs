@@ -241,8 +241,8 @@ fn what_a_worker_may_not_be_is_refused() {
 fn what_is_no_call_of_one_function_is_refused() {
     type Change = fn(&mut JobSpec);
     let changes: [Change; 5] = [
-        |spec| spec.command.push("cat.png".into()),
-        |spec| spec.command = vec!["rm".into()],
+        |spec| spec.program.command.push("cat.png".into()),
+        |spec| spec.program.command = vec!["rm".into()],
         |spec| spec.demand.constraints[0].rule = LabelRule::NotEquals("2".into()),
         |spec| spec.demand.constraints[0].rule = LabelRule::In(vec!["2".into()]),
         |spec| spec.demand.constraints.extend(call("scan").demand.constraints),
@@ -278,12 +278,17 @@ fn a_call_that_is_overtaken_too_often_keeps_a_worker_free() {
 fn tasks_call_a_function_with_their_items_in_its_input() {
     let mut world = World::new();
     world.open(1, RESIZE);
-    let input = |text: &str| JobSpec { stdin: text.into(), ..call("resize") };
+    let input = |text: &str| {
+        let mut spec = call("resize");
+        spec.program.stdin = text.into();
+        spec
+    };
     let array = world.submit_array(input(r#"{"file":"{}.png","more":{}}"#), 2);
     world.plan_all();
     assert_eq!(world.counts(array).running, 2);
     let (job, spec) = task_work(&|key| world.tables.read(key), array.task_at(1)).unwrap();
-    assert_eq!((spec.command, spec.stdin), (vec!["resize".into()], br#"{"file":"1.png","more":{}}"#.to_vec()));
+    assert_eq!(spec.program.command, ["resize"]);
+    assert_eq!(spec.program.stdin.as_bytes(), br#"{"file":"1.png","more":{}}"#);
     let (fence, progress) = (job.state.placed().unwrap().fence, Progress::default());
     world.run(Command::NoteProgress { job: job.id, fence, progress: progress.clone() });
     assert_eq!(world.task(job.id).unwrap().attempts[0].progress, Some(progress));

@@ -199,7 +199,7 @@ fn job(kept: &Kept, spec: Option<JobSpec>) -> JobView {
 
 fn status(kept: &Kept, spec: Option<JobSpec>) -> ArrayView {
     let Kept { record, progress } = kept;
-    let (command, labels) = spec.map(|spec| (spec.command, spec.labels)).unwrap_or_default();
+    let (command, labels) = spec.map(|spec| (spec.program.command, spec.labels)).unwrap_or_default();
     ArrayView {
         id: record.id,
         name: record.name.clone(),

@@ -78,7 +78,7 @@ impl LimitsAreKept {
 
     /// Said by the submitter, inherited by a retry.
     fn learn(&mut self, committed: &Committed) {
-        let policy = |spec: &JobSpec| spec.limits.memory_bytes.map(|_| spec.retry.clone());
+        let policy = |spec: &JobSpec| spec.program.options.limits.memory_bytes.map(|_| spec.retry.clone());
         for (command, reply) in &committed.done {
             let Reply::Submitted { job } = reply else { continue };
             // R43: who gets on begins to count anew. A step that runs again is a retry.

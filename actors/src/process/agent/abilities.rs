@@ -72,10 +72,10 @@ impl Abilities {
 
     /// Refuses what can't be done here; gives the user to run as.
     pub(super) fn check(&self, spec: &ProcessSpec) -> Result<Option<User>, SpecRefusal> {
-        if let Some((controller, why)) = self.cgroups.lacks(&spec.limits) {
+        if let Some((controller, why)) = self.cgroups.lacks(&spec.program.options.limits) {
             return Err(SpecRefusal::LimitIsUnsupported { limit: controller.as_str(), why: why.to_owned() });
         }
-        let Some(name) = &spec.run_as else {
+        let Some(name) = &spec.program.options.run_as else {
             return Ok(self.default_user);
         };
         let user = self.resolve(name)?;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorla_api::program::Program;
 use rustix::process::Signal;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
@@ -15,7 +16,7 @@ use crate::output::{Recorder, Stream};
 use crate::process::environment::environment;
 use crate::process::mask::Mask;
 use crate::process::outcome::{self, Exit, ProcessOutcome, Usage};
-use crate::process::spec::{ProcessSpec, User, WorkingDirectory};
+use crate::process::spec::{ProcessSpec, User};
 use crate::process::wire::Spawn;
 
 /// How long an attempt that has ended waits until its directory is removed. A large one goes on being removed.
@@ -47,33 +48,31 @@ impl Attempt {
         shared: &Arc<Shared>,
     ) -> Result<Self, ProcessError> {
         let fence = spec.identity.fence;
-        let (fresh, directory) = match spec.directory {
-            WorkingDirectory::Fresh => (true, directories::of_attempt(base, fence)),
-            WorkingDirectory::Named(path) => (false, path),
-        };
+        let Program { command, mut env, working_directory, stdin, options } = spec.program;
+        let fresh = working_directory.is_none();
+        let directory = working_directory.map_or_else(|| directories::of_attempt(base, fence), PathBuf::from);
         let mask = Mask::new(spec.secrets.iter().map(|(_, value)| value));
         let streams = match &spec.tty {
             Some(tty) => Streams::of_terminal(tty),
-            None => Streams::of_pipes(spec.stdin, spec.output_tail_bytes, mask),
+            None => Streams::of_pipes(stdin.into_bytes(), spec.output_tail_bytes, mask),
         };
         let Streams { input, stdout, stderr, of_attempt } = streams.map_err(ProcessError::MakePipes)?;
-        let program = [spec.program.clone()];
-        let mut variables = spec.environment;
-        variables.extend(spec.secrets.into_iter().map(|(name, value)| (name, value.expose().to_owned())));
+        let program = command.first().cloned().unwrap_or_default();
+        env.extend(spec.secrets.into_iter().map(|(name, value)| (name, value.expose().to_owned())));
         let spawn = Spawn {
             fence,
             directory: std::os::unix::ffi::OsStrExt::as_bytes(directory.as_os_str()).to_vec(),
             fresh,
-            arguments: program.into_iter().chain(spec.arguments).map(String::into_bytes).collect(),
-            environment: environment(&spec.identity, &variables, &directory),
-            limits: spec.limits,
+            arguments: command.into_iter().map(String::into_bytes).collect(),
+            environment: environment(&spec.identity, &env, &directory),
+            options,
             user,
         };
         let finished = shared.spawn(spawn, of_attempt)?;
         let unfinished = KillOnDrop { killer: Killer { fence, shared: Arc::clone(shared) }, armed: true };
         let printed = Printed { stdout, stderr, recorder: None };
         let settle_max = shared.settle_max;
-        Ok(Self { program: spec.program, directory, input, printed, finished, unfinished, settle_max })
+        Ok(Self { program, directory, input, printed, finished, unfinished, settle_max })
     }
 
     /// The fence it runs under.

@@ -1,10 +1,11 @@
 //! What a spec must keep before anything is started for it; each refusal names its bound.
 
 use quorla_api::limits::{OUTPUT_TAIL_BYTES_MAX, STDIN_BYTES_MAX};
+use quorla_api::program::Program;
 use rustix::process::Signal;
 use thiserror::Error;
 
-use crate::process::spec::{COMMAND_BYTES_MAX, ProcessSpec, WorkingDirectory};
+use crate::process::spec::{COMMAND_BYTES_MAX, ProcessSpec};
 
 /// Why a spec, or a kill, is refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -70,15 +71,19 @@ pub enum SpecRefusal {
     },
 }
 
+/// Checks the program with everything that nodes have added since the ledger checked it, such as secrets.
 pub(super) fn check(spec: &ProcessSpec) -> Result<(), SpecRefusal> {
-    let names = spec.environment.iter().map(|(name, _)| name).chain(spec.secrets.iter().map(|(name, _)| name));
+    let Program { command, env, working_directory, stdin, options: _ } = &spec.program;
+    let names = env.keys().chain(spec.secrets.iter().map(|(name, _)| name));
     if let Some(name) = names.clone().find(|name| name.is_empty() || name.contains('=')) {
         return Err(SpecRefusal::VariableNameIsInvalid(name.clone()));
     }
-    let values = spec.environment.iter().map(|(_, value)| value);
-    let identity = [&spec.identity.job_id, &spec.identity.node, &spec.program];
-    let strings = identity.into_iter().chain(&spec.arguments).chain(names).chain(values);
-    let directory = directory_bytes(&spec.directory)?;
+    if let Some(path) = working_directory.as_ref().filter(|path| !path.starts_with('/')) {
+        return Err(SpecRefusal::DirectoryIsRelative(path.into()));
+    }
+    let identity = [&spec.identity.job_id, &spec.identity.node];
+    let strings = identity.into_iter().chain(command).chain(names).chain(env.values());
+    let directory = working_directory.as_deref().unwrap_or_default().as_bytes();
     let secrets = spec.secrets.iter().map(|(_, value)| value.expose().as_bytes());
     let all = strings.map(String::as_bytes).chain(secrets).chain([directory]);
     if all.clone().any(|bytes| bytes.contains(&0)) {
@@ -87,19 +92,11 @@ pub(super) fn check(spec: &ProcessSpec) -> Result<(), SpecRefusal> {
     let bytes = all.map(|bytes| bytes.len() + 8).sum();
     match spec {
         _ if bytes > COMMAND_BYTES_MAX => Err(SpecRefusal::CommandIsTooLarge { bytes }),
-        _ if spec.stdin.len() > STDIN_BYTES_MAX => Err(SpecRefusal::StdinIsTooLarge { bytes: spec.stdin.len() }),
+        _ if stdin.len() > STDIN_BYTES_MAX => Err(SpecRefusal::StdinIsTooLarge { bytes: stdin.len() }),
         _ if spec.output_tail_bytes > OUTPUT_TAIL_BYTES_MAX => {
             Err(SpecRefusal::TailIsTooLarge { bytes: spec.output_tail_bytes })
         }
         _ => Ok(()),
-    }
-}
-
-fn directory_bytes(directory: &WorkingDirectory) -> Result<&[u8], SpecRefusal> {
-    match directory {
-        WorkingDirectory::Fresh => Ok(&[]),
-        WorkingDirectory::Named(path) if path.is_relative() => Err(SpecRefusal::DirectoryIsRelative(path.clone())),
-        WorkingDirectory::Named(path) => Ok(std::os::unix::ffi::OsStrExt::as_bytes(path.as_os_str())),
     }
 }
 
@@ -121,7 +118,7 @@ mod tests {
             deadline_unix_ms: None,
             node: "n".into(),
         };
-        let mut spec = ProcessSpec::new(identity, "true");
+        let mut spec = ProcessSpec::new(identity, Program::new(["true"]));
         assert_eq!(check(&spec), Ok(()));
         change(&mut spec);
         assert_eq!(check(&spec).as_ref(), Err(expected));
@@ -129,18 +126,20 @@ mod tests {
 
     #[test]
     fn each_bound_is_refused_by_name() {
-        check_refused(&SpecRefusal::CommandHoldsNul, |spec| spec.arguments.push("a\0b".into()));
+        check_refused(&SpecRefusal::CommandHoldsNul, |spec| spec.program.command.push("a\0b".into()));
         check_refused(&SpecRefusal::VariableNameIsInvalid("A=".into()), |spec| {
-            spec.environment.push(("A=".into(), String::new()));
+            spec.program.env.insert("A=".into(), String::new());
         });
         check_refused(&SpecRefusal::DirectoryIsRelative("x".into()), |spec| {
-            spec.directory = WorkingDirectory::Named("x".into());
+            spec.program.working_directory = Some("x".into());
         });
         check_refused(&SpecRefusal::TailIsTooLarge { bytes: 65_537 }, |spec| spec.output_tail_bytes = 65_537);
-        check_refused(&SpecRefusal::StdinIsTooLarge { bytes: 1_048_577 }, |spec| spec.stdin = vec![0; 1_048_577]);
+        check_refused(&SpecRefusal::StdinIsTooLarge { bytes: 1_048_577 }, |spec| {
+            spec.program.stdin = vec![0; 1_048_577].into();
+        });
         let bytes = COMMAND_BYTES_MAX + 5 * 8 + 6;
         check_refused(&SpecRefusal::CommandIsTooLarge { bytes }, |spec| {
-            spec.arguments.push("x".repeat(COMMAND_BYTES_MAX));
+            spec.program.command.push("x".repeat(COMMAND_BYTES_MAX));
         });
         assert_eq!(signal(0), Err(SpecRefusal::SignalIsUnknown(0)));
         assert_eq!(signal(15), Ok(15));

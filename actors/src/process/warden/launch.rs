@@ -92,8 +92,8 @@ impl Launcher {
 
     /// Only attempts that demand a limit have a group: making one costs more than making a process.
     fn group(&self, spawn: &Spawn) -> io::Result<Option<Group>> {
-        let demanded = Controller::ALL.into_iter().any(|controller| controller.is_demanded(&spawn.limits));
-        demanded.then(|| Group::make(&self.cgroups, &spawn.fence.to_string(), &spawn.limits)).transpose()
+        let demanded = Controller::ALL.into_iter().any(|controller| controller.is_demanded(&spawn.options.limits));
+        demanded.then(|| Group::make(&self.cgroups, &spawn.fence.to_string(), &spawn.options.limits)).transpose()
     }
 
     /// Ends a spawn; says where it failed when it never became its program.
@@ -133,10 +133,10 @@ fn limits(spawn: &Spawn) -> Vec<(Resource, Rlimit)> {
     let files_soft = files_hard.map_or(OPEN_FILES_SOFT, |hard| hard.min(OPEN_FILES_SOFT));
     let files = (Resource::Nofile, Rlimit { current: Some(files_soft), maximum: files_hard });
     let mut limits = vec![
-        exactly(Resource::Core, spawn.limits.core_bytes.unwrap_or(0)),
-        spawn.limits.open_files.map_or(files, |bound| exactly(Resource::Nofile, bound.into())),
+        exactly(Resource::Core, spawn.options.limits.core_bytes.unwrap_or(0)),
+        spawn.options.limits.open_files.map_or(files, |bound| exactly(Resource::Nofile, bound.into())),
     ];
-    limits.extend(spawn.limits.file_bytes.map(|bound| exactly(Resource::Fsize, bound)));
+    limits.extend(spawn.options.limits.file_bytes.map(|bound| exactly(Resource::Fsize, bound)));
     limits
 }
 

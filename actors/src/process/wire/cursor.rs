@@ -76,7 +76,7 @@ pub(super) fn put_list(out: &mut Vec<u8>, list: &[Vec<u8>]) {
     list.iter().for_each(|bytes| put_bytes(out, bytes));
 }
 
-/// `u64::MAX`, which as a limit means none anyway, stands for absence.
+/// `u64::MAX` stands for absence.
 pub(super) fn put_optional(out: &mut Vec<u8>, value: Option<u64>) {
     out.extend(value.unwrap_or(u64::MAX).to_le_bytes());
 }

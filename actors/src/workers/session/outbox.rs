@@ -122,7 +122,7 @@ impl SessionOrder {
 
     fn input_bytes(&self) -> usize {
         match self {
-            Self::Run(start) => start.work.stdin.len() + start.work.state.as_ref().map_or(0, Vec::len),
+            Self::Run(start) => start.work.program.stdin.len() + start.work.state.as_ref().map_or(0, Vec::len),
             Self::Stop { .. } => 0,
         }
     }
@@ -132,7 +132,7 @@ impl SessionOrder {
 mod tests {
     use quorla_ledger::{
         ids::{Epoch, JobId},
-        spec::{Kill, Limits},
+        spec::{Kill, Program},
     };
 
     use super::*;
@@ -141,12 +141,7 @@ mod tests {
     fn start(fence: u64) -> Box<Start> {
         let order = Order { epoch: Epoch(1), as_of: 1, job: JobId(u128::from(fence)), fence: Fence(fence) };
         let work = Work {
-            command: vec!["resize".to_owned()],
-            env: BTreeMap::new(),
-            working_directory: None,
-            stdin: vec![0; 3],
-            limits: Limits::default(),
-            run_as: None,
+            program: Program { stdin: vec![0; 3].into(), ..Program::new(["resize"]) },
             kill: Kill { signal: 15, grace: Millis(1_000) },
             output_tail_bytes: 0,
             array_index: None,

@@ -20,7 +20,9 @@ use quorla_ledger::{
     notification::NoteTry,
     outcome::{AttemptEnd, Exit, Progress, StartFailure, Tail, Tails, Usage},
     question::{Answer, Question},
-    spec::{Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Resources, RetryPolicy, Timeouts, When},
+    spec::{
+        Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Program, Resources, RetryPolicy, Timeouts, When,
+    },
     step::Requester,
     token::TokenRole,
     trust::NewRoot,
@@ -90,6 +92,23 @@ fn name(command: &Command) -> &'static str {
     }
 }
 
+fn rich_program() -> Program {
+    let mut program = Program::new(["sh", "-c", "exit 7"]);
+    program.env = BTreeMap::from([("A".into(), "1".into()), ("B".into(), String::new())]);
+    program.working_directory = Some("/tmp".into());
+    program.stdin = vec![0, 255, 1].into();
+    program.options.limits = Limits {
+        cpu_milli: Some(1_500),
+        memory_bytes: Some(1 << 30),
+        processes: Some(64),
+        open_files: Some(256),
+        file_bytes: Some(1 << 20),
+        core_bytes: Some(0),
+    };
+    program.options.run_as = Some("web".into());
+    program
+}
+
 pub(super) fn rich_spec() -> JobSpec {
     let text = |text: &str| text.to_owned();
     let constraint = |label: &str, rule| Constraint { label: text(label), rule };
@@ -97,10 +116,7 @@ pub(super) fn rich_spec() -> JobSpec {
         name: text("name"),
         queue: text("queue"),
         priority: 77,
-        command: vec![text("sh"), text("-c"), text("exit 7")],
-        env: BTreeMap::from([(text("A"), text("1")), (text("B"), text(""))]),
-        working_directory: Some(text("/tmp")),
-        stdin: vec![0, 255, 1],
+        program: rich_program(),
         demand: Demand {
             resources: rich_resources(),
             constraints: vec![
@@ -111,15 +127,6 @@ pub(super) fn rich_spec() -> JobSpec {
             ],
             node: None,
         },
-        limits: Limits {
-            cpu_milli: Some(1_500),
-            memory_bytes: Some(1 << 30),
-            processes: Some(64),
-            open_files: Some(256),
-            file_bytes: Some(1 << 20),
-            core_bytes: Some(0),
-        },
-        run_as: Some(text("web")),
         retry: RetryPolicy {
             attempts_max: 5,
             backoff: Backoff::Exponential { base_ms: 100, delay_ms_max: 60_000 },

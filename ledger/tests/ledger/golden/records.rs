@@ -95,7 +95,7 @@ fn records_keep_their_bytes() {
     golden.check("Spec", &Stored::V1(rich_spec()));
     let mut fixed = rich_spec();
     fixed.retry.backoff = Backoff::Fixed { delay_ms: 7 };
-    (fixed.working_directory, fixed.not_before_ms) = (None, None);
+    (fixed.program.working_directory, fixed.not_before_ms) = (None, None);
     golden.check("SpecFixed", &Stored::V1(fixed));
     golden.check(
         "Tails",

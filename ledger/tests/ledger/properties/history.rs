@@ -305,7 +305,7 @@ impl History {
         if let Command::Submit(submit) = &mut command {
             match change {
                 1 => submit.seed += 1,
-                2 => submit.spec.command.push("more".into()),
+                2 => submit.spec.program.command.push("more".into()),
                 3 => submit.request.id = fresh.id,
                 4 => submit.request.key = Some("key 0".into()),
                 5 => submit.request.principal = BOB,

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use quorla_client::{self as client, text};
 use quorla_ledger::{
-    spec::{Demand, JobSpec, Kill, Resources},
+    spec::{Demand, JobSpec, Kill, Program, Resources},
     units::{Bytes, MilliCpu, Millis},
 };
 use sha2::{Digest as _, Sha256};
@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use crate::{abilities, answer::worker::function};
 
 /// The ledger's specification of a client's job.
-pub fn spec(job: client::JobRequest) -> JobSpec {
+pub fn spec(mut job: client::JobRequest) -> JobSpec {
     // `night ` is the queue `night`, so that a pause of one holds for the other.
     let name = match (&job.name, &job.function) {
         (Some(name), _) => text::name(name).to_owned(),
@@ -23,26 +23,21 @@ pub fn spec(job: client::JobRequest) -> JobSpec {
     };
     let abilities = abilities::needed(&job.limits, job.run_as.as_deref());
     let calling = job.function.as_ref().map(function::constraint);
-    let (command, output_tail_bytes) = match job.function {
+    let output_tail_bytes = match job.function {
         // What a call prints is its result, of which all is kept.
-        Some(function) => (vec![function.name], client::limits::OUTPUT_TAIL_BYTES_MAX),
-        None => (job.command, job.output_tail_bytes),
+        Some(_) => client::limits::OUTPUT_TAIL_BYTES_MAX,
+        None => job.output_tail_bytes,
     };
     JobSpec {
         name,
         queue: text::name(&job.queue).to_owned(),
         priority: job.priority,
-        command,
-        env: job.env,
-        working_directory: job.working_directory,
-        stdin: job.stdin.into_bytes(),
+        program: Program::take_from(&mut job),
         demand: Demand {
             resources: resources(job.resources, job.counted_resources),
             constraints: calling.into_iter().chain(job.constraints).chain(abilities).collect(),
             node: None,
         },
-        limits: job.limits,
-        run_as: job.run_as,
         retry: job.retry,
         timeouts: job.timeouts,
         not_before_ms: job.not_before_ms,
@@ -92,15 +87,8 @@ fn resources(resources: client::Resources, counted_resources: client::CountedRes
 
 /// What a client asked for beside the command, as a client writes it.
 pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
-    let JobSpec {
-        env, working_directory, stdin, demand, retry, timeouts, not_before_ms, kill, output_tail_bytes, ..
-    } = spec;
+    let JobSpec { program, demand, retry, timeouts, not_before_ms, kill, output_tail_bytes, .. } = spec;
     client::JobTerms {
-        limits: spec.limits,
-        run_as: spec.run_as,
-        env,
-        working_directory,
-        stdin_bytes: u64::try_from(stdin.len()).unwrap_or(u64::MAX),
         resources: client::Resources {
             cpu_milli: u32::try_from(demand.resources.cpu.0).unwrap_or(u32::MAX),
             memory_bytes: demand.resources.memory.0,
@@ -120,6 +108,7 @@ pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
         secrets: spec.secrets,
         notify: spec.notify,
         tty: spec.tty,
+        ..program.into()
     }
 }
 
@@ -174,8 +163,9 @@ mod tests {
         let job = client::JobRequest::call("resize.v2", &7).unwrap().version("2");
         let spec = spec(job);
         assert_eq!(spec.check(), Ok(()));
-        assert_eq!((spec.name.as_str(), spec.command.as_slice()), ("resize.v2", ["resize.v2".to_owned()].as_slice()));
-        assert_eq!((spec.stdin, spec.demand.calls_function()), (b"7".to_vec(), true));
+        assert_eq!(spec.name, "resize.v2");
+        assert_eq!(spec.program, Program { stdin: "7".into(), ..Program::new(["resize.v2"]) });
+        assert!(spec.demand.calls_function());
         assert_eq!(usize::try_from(spec.output_tail_bytes), Ok(client::limits::RESULT_BYTES_MAX));
     }
 

@@ -42,10 +42,12 @@ pub(crate) fn last_node(record: &JobRecord) -> Option<NodeId> {
 
 pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) -> JobView {
     let last = record.attempts.last();
-    let details = spec.as_ref().filter(|_| record.question().is_some()).map(|spec| Payload::from(spec.stdin.clone()));
+    let details = spec.as_ref().filter(|_| record.question().is_some()).map(|spec| spec.program.stdin.clone());
     let origin = spec.as_ref().and_then(|spec| spec.origin.clone());
     let (command, labels, terms) = match spec {
-        Some(mut spec) => (take(&mut spec.command), take(&mut spec.labels), Some(Box::new(convert::shown_terms(spec)))),
+        Some(mut spec) => {
+            (take(&mut spec.program.command), take(&mut spec.labels), Some(Box::new(convert::shown_terms(spec))))
+        }
         None => Default::default(),
     };
     JobView {

@@ -7,7 +7,6 @@ pub(crate) mod array_expiry;
 pub(crate) mod assign;
 pub(crate) mod attempt;
 pub(crate) mod audit;
-pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod definition;
 pub(crate) mod drain;
@@ -21,6 +20,7 @@ pub(crate) mod limit;
 pub(crate) mod node;
 pub(crate) mod notification;
 pub(crate) mod pause;
+pub(crate) mod policy;
 pub(crate) mod progress;
 pub(crate) mod question;
 pub(crate) mod request;
@@ -37,7 +37,7 @@ pub(crate) mod trigger;
 pub(crate) mod trust;
 pub(crate) mod upload;
 
-use self::transaction::Transaction;
+use self::{policy::Policy, transaction::Transaction};
 use crate::{
     command::{Command, RetryFrom},
     ledger::Records,
@@ -53,9 +53,11 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn run(&mut self, command: Command, version: u8) -> Reply {
         // R31: until the first command of this version, nothing is written that an older program could not read.
         let is_audited = version >= RECORDS_PEOPLE || self.knows(RECORDS_PEOPLE);
-        let decision = if is_audited { self.decision(&command) } else { None };
+        let Policy { audit, sender, .. } = command.policy();
+        let decision = audit.filter(|_| is_audited).map(|describe| describe(&*self));
         let before = self.records_touched();
-        let outcome = self.dispatch(command);
+        let allowed = self.check_scope(&sender).map_err(Refusal::from);
+        let outcome = allowed.and_then(|()| self.dispatch(command));
         self.save_arrays();
         self.save_cluster_events();
         let touched = self.records_touched() - before;
@@ -69,7 +71,6 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     fn dispatch(&mut self, command: Command) -> Outcome {
-        self.check_scope(&command)?;
         match command {
             Command::FoundCluster(founding) => self.found_cluster(founding),
             Command::AdmitStorage(admission) => self.admit_storage(&admission),

@@ -33,7 +33,7 @@ pub use trust::{CreateToken, RedeemToken, RevokeKey, StageRoot};
 /// The newest version of commands that this build knows; apply of a larger one stops the node with a word about upgrading.
 pub const COMMAND_VERSION: u8 = quorla_api::codec::GROWTH.newest();
 
-/// One change to the ledger.
+/// One change to the ledger. Each variant has a row in `apply/policy/`, which says how it is checked, audited and limited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Names the cluster; the first command of its life.

@@ -45,7 +45,7 @@ pub mod units;
 pub mod version;
 mod worker;
 
-pub use apply::check::check_stateless;
+pub use apply::policy::check_stateless;
 pub use batch::{Batch, BatchBuilder, BatchError};
 pub use changes::{Change, Changes};
 pub use command::Command;

@@ -4,9 +4,9 @@
 //! are let in no more, and a build that does not know it leaves the tables alone. Until then every node may go back to the program that it had.
 
 use crate::{
-    apply::transaction::Transaction,
+    apply::{policy::Sender, scope::Reach, transaction::Transaction},
     codec,
-    command::{COMMAND_VERSION, Command, Submit, SubmitArray},
+    command::{COMMAND_VERSION, Command},
     ledger::{Ledger, NodeView, Records, Tables},
     record::{MetaRecord, Stored},
     reply::Reply,
@@ -34,14 +34,8 @@ impl Command {
     /// command is proposed as the oldest one that can express it, and has the effect of that one.
     #[must_use]
     pub fn version_meant(&self) -> u8 {
-        match self {
-            Self::Submit(Submit { spec, .. }) | Self::SubmitArray(SubmitArray { spec, .. })
-                if !spec.retry.retryable_exit_codes.is_empty() =>
-            {
-                CODES_AS_REPORTED
-            }
-            _ => 1,
-        }
+        let Sender::Client(_, Reach::Spec(spec)) = self.policy().sender else { return 1 };
+        if spec.retry.retryable_exit_codes.is_empty() { 1 } else { CODES_AS_REPORTED }
     }
 }
 

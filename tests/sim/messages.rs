@@ -1,7 +1,7 @@
 //! Who speaks to whom about what in the simulated world: nodes, and clients beside them.
 
 use quorla_actors::messages::{ToAgent, ToLeader};
-use quorla_client::QueueLimits;
+use quorla_api::QueueLimits;
 use quorla_ledger::{
     Command, Reply,
     command::{DefinitionCommand, DrainOrder, GraphSpec, RegisterNode, Request, Tasks},
@@ -116,20 +116,6 @@ pub(super) enum Held {
 }
 
 impl ClientRequest {
-    pub(super) const fn adds_work(&self) -> bool {
-        if let Self::Definition { command, .. } = self {
-            return command.adds_work();
-        }
-        matches!(
-            self,
-            Self::Submit { .. }
-                | Self::SubmitGraph { .. }
-                | Self::SubmitArray { .. }
-                | Self::PutItems { .. }
-                | Self::Retry { .. }
-        )
-    }
-
     pub(super) const fn mutating(&self) -> Option<&Request> {
         match self {
             Self::Submit { request, .. }

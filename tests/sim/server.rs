@@ -53,11 +53,12 @@ impl World {
         if let ClientRequest::Read { job } = request {
             return self.begin_read(site, caller, call, job);
         }
-        if request.adds_work() && self.has_no_room(site) {
+        if self.has_no_room(site) && self.command(site, request.clone(), 0).adds_work() {
             self.census.count("request refused for want of disk");
             return self.answer(site, caller, call, Answer::Refused(Refusal::DiskIsLow));
         }
-        let command = self.command(site, request);
+        let seed = self.dice.bits();
+        let command = self.command(site, request, seed);
         if self.propose(site, &command, Waiter::Caller { caller, call }).is_err() {
             self.answer(site, caller, call, Answer::NoQuorum);
         }
@@ -83,8 +84,7 @@ impl World {
     }
 
     /// The command for a request; the proposer adds its random bits (R10).
-    fn command(&mut self, site: Site, request: ClientRequest) -> Command {
-        let seed = self.dice.bits();
+    fn command(&self, site: Site, request: ClientRequest, seed: u64) -> Command {
         match request {
             ClientRequest::Submit { request, spec } => Command::Submit(Submit { request, spec: *spec, seed }),
             ClientRequest::SubmitArray { request, spec, tasks, running_max } => {

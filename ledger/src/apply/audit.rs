@@ -1,12 +1,12 @@
 //! Writes and expires the rows of the audit log. A row is written in the same entry as its change, or not at all.
 
-mod decision;
+pub(super) mod decision;
 
+use self::decision::Decision;
 use crate::{
     apply::{Outcome, token::check_person, transaction::Transaction},
     audit::{self, AuditCommand, AuditHead, AuditLink, AuditRow},
     definition::DefinitionOutcome,
-    ids::Principal,
     ledger::Records,
     limits::{AUDIT_TEXT_BYTES_MAX, EXPIRED_RECORDS_MAX},
     principal::PrincipalRecord,
@@ -15,15 +15,6 @@ use crate::{
     token::TokenLimits,
     units::Bytes,
 };
-
-/// What a command is about to do, in the words of its row.
-pub(super) struct Decision {
-    by: Option<Principal>,
-    action: &'static str,
-    target: String,
-    /// Empty ones are left out.
-    details: Vec<String>,
-}
 
 impl<R: Records> Transaction<'_, R> {
     pub(super) fn dispatch_audit(&mut self, command: AuditCommand) -> Outcome {
@@ -92,7 +83,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 }
 
-fn hex(digest: &[u8; 32]) -> String {
+pub(super) fn hex(digest: &[u8; 32]) -> String {
     blake3::Hash::from_bytes(*digest).to_string()
 }
 

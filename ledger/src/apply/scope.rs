@@ -8,9 +8,9 @@ use std::iter::successors;
 use quorla_api::DefinitionChange;
 
 use crate::{
-    apply::transaction::Transaction,
+    apply::{policy::Sender, transaction::Transaction},
     codec,
-    command::{Command, DefinitionCommand, RequestStep},
+    command::{GraphSpec, RequestStep},
     definition::{Template, VersionRecord},
     hot::quotas::Usage,
     ids::{JobId, Principal},
@@ -28,6 +28,33 @@ const STEPS_QUOTA_FACTOR: u64 = 2;
 
 type Checked = Result<(), TokenRefusal>;
 
+/// What a client's command reaches, and so which queues and names its token must cover.
+#[derive(Clone, Copy)]
+pub(crate) enum Reach<'c> {
+    /// A new job or array.
+    Spec(&'c JobSpec),
+    /// New jobs that are accepted together.
+    Graph(&'c [GraphSpec]),
+    /// A new step of a running job.
+    Step(&'c RequestStep),
+    /// A new job with the specification of this one.
+    Retry(JobId),
+    /// An existing job, array or task.
+    Job(JobId),
+    /// The states of a function.
+    Function { queue: &'c str, name: &'c str },
+    /// All jobs of a queue.
+    Queue(&'c str),
+    /// A new version of a definition, and the one that it replaces.
+    Template(&'c Template),
+    /// The current version of the definition with this name.
+    Definition(&'c str),
+    /// The same, and for a rollback also the version that it restores.
+    DefinitionChange(&'c str, &'c DefinitionChange),
+    /// All definitions that read this event.
+    Event(&'c str),
+}
+
 /// A principal whose token has limits.
 struct Scope<'l> {
     principal: Principal,
@@ -36,23 +63,33 @@ struct Scope<'l> {
 
 impl<R: Records> Transaction<'_, R> {
     /// Refuses a command that reaches beyond the queues and names of its principal's token.
-    pub(super) fn check_scope(&self, command: &Command) -> Checked {
-        let Some(principal) = command.principal() else { return Ok(()) };
+    pub(super) fn check_scope(&self, sender: &Sender<'_>) -> Checked {
+        let (principal, reach) = match *sender {
+            Sender::Client(principal, reach) => (principal, reach),
+            Sender::Unlimited | Sender::Node(_) | Sender::NodeWithKey(_) => return Ok(()),
+        };
         let Some(limits) = self.hot().limits_of(principal) else { return Ok(()) };
         let scope = Scope { principal, limits };
-        match command {
-            Command::RequestStep(step) => self.check_step(&scope, step),
+        let check_current = |name: &str| self.check_version(&scope, name, |current| current);
+        match reach {
+            Reach::Step(step) => self.check_step(&scope, step),
             _ if !limits.has_scope() => Ok(()),
-            Command::Submit(submit) => scope.spec(&submit.spec),
-            Command::SubmitArray(submit) => scope.spec(&submit.spec),
-            Command::SubmitGraph(graph) => graph.jobs.iter().try_for_each(|job| scope.spec(&job.spec)),
-            Command::Retry { job, .. } => self.check_retry(&scope, *job),
-            Command::Cancel { job, .. } | Command::PauseJob { job, .. } => self.check_job(&scope, *job),
-            Command::AnswerQuestion(given) => self.check_job(&scope, given.job),
-            Command::ChangeState(change) => scope.queue(&change.queue).and_then(|()| scope.name(&change.function)),
-            Command::PauseQueue { queue, .. } | Command::LimitQueue { queue, .. } => scope.whole_queue(queue),
-            Command::Definition(command) => self.check_definition_scope(&scope, command),
-            _ => Ok(()),
+            Reach::Spec(spec) => scope.spec(spec),
+            Reach::Graph(jobs) => jobs.iter().try_for_each(|job| scope.spec(&job.spec)),
+            Reach::Retry(job) => self.check_retry(&scope, job),
+            Reach::Job(job) => self.check_job(&scope, job),
+            Reach::Function { queue, name } => scope.queue(queue).and_then(|()| scope.name(name)),
+            Reach::Queue(queue) => scope.whole_queue(queue),
+            Reach::Template(template) => {
+                scope.template(template)?;
+                check_current(&template.definition.name)
+            }
+            Reach::DefinitionChange(name, DefinitionChange::Rollback { to }) => {
+                check_current(name)?;
+                self.check_version(&scope, name, |current| to.unwrap_or(current - 1))
+            }
+            Reach::Definition(name) | Reach::DefinitionChange(name, _) => check_current(name),
+            Reach::Event(event) => self.hot().definitions.readers(event).try_for_each(check_current),
         }
     }
 
@@ -117,28 +154,6 @@ impl<R: Records> Transaction<'_, R> {
         scope.plan(&self.read::<Vec<PlannedStep>>(&tables::run_plan(job)).unwrap_or_default())
     }
 
-    fn check_definition_scope(&self, scope: &Scope<'_>, command: &DefinitionCommand) -> Checked {
-        match command {
-            DefinitionCommand::Apply { template, .. } => {
-                scope.template(template)?;
-                self.check_version(scope, &template.definition.name, |current| current)
-            }
-            DefinitionCommand::Change { name, change: DefinitionChange::Rollback { to }, .. } => {
-                self.check_version(scope, name, |current| current)?;
-                self.check_version(scope, name, |current| to.unwrap_or(current - 1))
-            }
-            DefinitionCommand::Change { name, .. } | DefinitionCommand::Start { name, .. } => {
-                self.check_version(scope, name, |current| current)
-            }
-            DefinitionCommand::Retry(retry) => self.check_retry(scope, retry.job),
-            DefinitionCommand::Publish(publish) => {
-                let mut readers = self.hot().definitions.readers(&publish.event);
-                readers.try_for_each(|name| self.check_version(scope, name, |current| current))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// Checks the version of a definition that `which` chooses, given the current one.
     fn check_version(&self, scope: &Scope<'_>, name: &str, which: impl Fn(u32) -> u32) -> Checked {
         let Ok(record) = self.definition(name) else { return Ok(()) };
@@ -195,59 +210,5 @@ impl Scope<'_> {
     fn template(&self, template: &Template) -> Checked {
         self.name(&template.definition.name)?;
         self.spec(&template.spec).and_then(|()| self.plan(&template.plan))
-    }
-}
-
-impl Command {
-    /// Who asks, if a client may ask for this command. A new command does not compile before it is listed here.
-    fn principal(&self) -> Option<Principal> {
-        let request = match self {
-            Self::Submit(submit) => &submit.request,
-            Self::SubmitArray(submit) => &submit.request,
-            Self::SubmitGraph(graph) => &graph.request,
-            Self::RequestStep(step) => &step.request,
-            Self::AnswerQuestion(given) => &given.request,
-            Self::ChangeState(change) => &change.request,
-            Self::Retry { request, .. }
-            | Self::Cancel { request, .. }
-            | Self::PauseJob { request, .. }
-            | Self::PauseQueue { request, .. }
-            | Self::LimitQueue { request, .. } => request,
-            Self::Definition(command) => return command.principal(),
-            // Items have no queue before their array is submitted, and `may_suspend` covers waits.
-            Self::PutItems(_) | Self::AwaitSteps(_) => return None,
-            Self::FoundCluster(_) | Self::AdmitStorage(_) | Self::BeginGeneration(_) | Self::SetVoters { .. } => {
-                return None;
-            }
-            Self::RegisterNode(_) | Self::LapseNode { .. } | Self::RetireNode { .. } | Self::GuardNode { .. } => {
-                return None;
-            }
-            Self::DrainNode(_) | Self::LabelNode(_) | Self::RemoveNode { .. } | Self::ExpelNode { .. } => return None,
-            Self::Assign(_) | Self::EndAttempt(_) | Self::NoteProgress { .. } | Self::FireTimers { .. } => return None,
-            Self::StopTasks { .. } | Self::StopSteps { .. } | Self::StopDrained { .. } => return None,
-            Self::ExpireJobs { .. } | Self::ExpireRequests { .. } | Self::ExpireEvents { .. } => return None,
-            Self::ExpireArray { .. } | Self::ExpireUpload { .. } | Self::ExpireRevocations { .. } => return None,
-            Self::StageRoot(_) | Self::ActivateRoot { .. } | Self::RemoveRoot { .. } | Self::RevokeKey(_) => {
-                return None;
-            }
-            Self::CreateToken(_) | Self::RedeemToken(_) | Self::RevokeToken { .. } => return None,
-            Self::ExpireTokens { .. } | Self::AssertHash { .. } | Self::MarkContentHash => return None,
-            Self::Secret(_) | Self::Notification(_) | Self::Audit(_) => return None,
-        };
-        Some(request.principal)
-    }
-}
-
-impl DefinitionCommand {
-    const fn principal(&self) -> Option<Principal> {
-        match self {
-            Self::Apply { request, .. } | Self::Change { request, .. } | Self::Start { request, .. } => {
-                Some(request.principal)
-            }
-            Self::Retry(retry) => Some(retry.request.principal),
-            Self::Publish(publish) => Some(publish.request.principal),
-            Self::Deliver(_) | Self::NoteDropped { .. } | Self::FireSchedules { .. } | Self::AdvanceRun { .. } => None,
-            Self::DeliverClusterEvents | Self::ExpireDeliveries { .. } => None,
-        }
     }
 }

@@ -174,14 +174,6 @@ pub struct GraphSpec {
     pub after: Vec<(u8, When)>,
 }
 
-impl DefinitionCommand {
-    /// Whether a user asks for more work with it, so that it is refused while disks are full (R22).
-    #[must_use]
-    pub const fn adds_work(&self) -> bool {
-        matches!(self, Self::Apply { .. } | Self::Start { .. } | Self::Retry(_) | Self::Publish(_) | Self::Deliver(_))
-    }
-}
-
 impl From<DefinitionCommand> for super::Command {
     fn from(command: DefinitionCommand) -> Self {
         Self::Definition(Box::new(command))

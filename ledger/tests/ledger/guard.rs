@@ -1,7 +1,7 @@
 //! A node that is short of disk gets nothing new, and says so; what goes on with a full disk goes on (R22).
 
 use quorla_ledger::{
-    command::Command,
+    command::{Command, DefinitionCommand, PutItems, SubmitGraph},
     disk::DiskLevel,
     event::Event,
     explain::Waiting,
@@ -39,6 +39,26 @@ fn a_guarded_node_gets_no_new_attempts_and_keeps_what_it_has() {
         assert_eq!(world.run(Command::EndAttempt(report)), Reply::AttemptEnded { next: None }, "no refill");
         guard(&mut world, node, DiskLevel::Fine);
         assert_eq!(world.ledger.plan(9).len(), 1);
+    }
+}
+
+#[test]
+fn only_requests_for_more_work_are_refused_for_a_full_disk() {
+    let mut world = World::new();
+    let request = world.request();
+    let (job, principal) = (request.id, request.principal);
+    let start = DefinitionCommand::Start { request: request.clone(), name: "daily".into(), input: None, seed: 0 };
+    for (command, adds_work) in [
+        (Command::Submit(world.submission(plain())), true),
+        (Command::SubmitGraph(SubmitGraph { request: request.clone(), jobs: Vec::new(), seed: 0 }), true),
+        (Command::PutItems(PutItems { principal, upload: job, first: 0, items: Vec::new() }), true),
+        (Command::Retry { request: request.clone(), job, seed: 0 }, true),
+        (start.into(), true),
+        (Command::Cancel { request, job, reason: None }, false),
+        (Command::ExpireJobs { jobs: vec![job] }, false),
+        (DefinitionCommand::AdvanceRun { run: job }.into(), false),
+    ] {
+        assert_eq!(command.adds_work(), adds_work, "{command:?}");
     }
 }
 

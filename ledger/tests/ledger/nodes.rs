@@ -159,6 +159,14 @@ fn a_name_belongs_to_one_node_at_a_time() {
 }
 
 #[test]
+fn a_node_without_a_ledger_may_register_only_its_own_key() {
+    let own = registration(1, 1, slots(1));
+    let (key, other) = (own.key, registration(2, 1, slots(1)));
+    assert!(Command::RegisterNode(own).is_self_report(key, None));
+    assert!(!Command::RegisterNode(other).is_self_report(key, Some(NodeId(1))));
+}
+
+#[test]
 fn a_registration_over_a_bound_is_refused_by_name() {
     let long = "x".repeat(1_000);
     let over = |change: fn(&mut RegisterNode, &str)| {

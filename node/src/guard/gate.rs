@@ -30,15 +30,6 @@ impl SubmitGate {
     /// # Errors
     /// [`Refusal::DiskIsLow`] for one that adds work while there is no room.
     pub fn check(&self, command: &Command) -> Result<(), Refusal> {
-        let adds_work = match command {
-            Command::Submit(_)
-            | Command::SubmitArray(_)
-            | Command::SubmitGraph(_)
-            | Command::PutItems(_)
-            | Command::Retry { .. } => true,
-            Command::Definition(command) => command.adds_work(),
-            _ => false,
-        };
-        if adds_work && self.closed.load(Ordering::Relaxed) { Err(Refusal::DiskIsLow) } else { Ok(()) }
+        if self.closed.load(Ordering::Relaxed) && command.adds_work() { Err(Refusal::DiskIsLow) } else { Ok(()) }
     }
 }

@@ -1,0 +1,90 @@
+//! How each command is checked, audited and limited. The table is in `policy/`, with a row for each command.
+//!
+//! Nothing here has a default, so that a new command doesn't compile before each question about it is answered.
+
+mod commands;
+mod definitions;
+
+use crate::{
+    apply::{
+        audit::decision::{Decision, Names},
+        request::check_key,
+        scope::Reach,
+    },
+    command::{Command, Request},
+    ids::{NodeId, NodeKey, Principal},
+    reply::Refusal,
+};
+
+/// One row of the table.
+pub(crate) struct Policy<'c> {
+    /// The checks that need no state. The proposer runs them (R8); the function that applies the command must run them too.
+    check: Option<Check<'c>>,
+    /// Its row in the audit log. Decisions of people get one. Submissions don't: the job's record says who submitted it.
+    pub(super) audit: Option<Audit<'c>>,
+    /// Who sends it, and which limits apply to the sender.
+    pub(crate) sender: Sender<'c>,
+    /// Whether a user asks for more work with it, so that it is refused while disks are full (R22).
+    adds_work: bool,
+}
+
+/// Who sends a command.
+pub(crate) enum Sender<'c> {
+    /// A client. The limits of its token must cover what the command reaches.
+    Client(Principal, Reach<'c>),
+    /// A sender to which no limits of queues and names apply: the cluster itself, or a role whose tokens can't have limits.
+    /// If a client can send the command, its row says why this is safe.
+    Unlimited,
+    /// The node that the command is about, even if it has no ledger; or the cluster.
+    Node(NodeId),
+    /// The same for a node that may not have an id yet.
+    NodeWithKey(NodeKey),
+}
+
+type Checked = Result<(), Refusal>;
+type Check<'c> = Box<dyn Fn() -> Checked + 'c>;
+/// Called before the command is applied, while everything that it removes still has a name.
+type Audit<'c> = Box<dyn Fn(&dyn Names) -> Decision + 'c>;
+
+/// The stateless half of every command's checks: what the proposer runs before it proposes (R8).
+///
+/// # Errors
+/// What apply would refuse whatever its state.
+pub fn check_stateless(command: &Command) -> Result<(), Refusal> {
+    command.policy().check.map_or(Ok(()), |check| check())
+}
+
+impl Command {
+    /// Whether a user asks for more work with it, so that it is refused while disks are full (R22).
+    #[must_use]
+    pub fn adds_work(&self) -> bool {
+        self.policy().adds_work
+    }
+
+    /// Whether a node without a ledger may propose it. Such a node may only report on itself. `id` is its id, if it has one.
+    #[must_use]
+    pub fn is_self_report(&self, key: NodeKey, id: Option<NodeId>) -> bool {
+        match self.policy().sender {
+            Sender::Node(node) => id == Some(node),
+            Sender::NodeWithKey(node) => key == node,
+            Sender::Client(..) | Sender::Unlimited => false,
+        }
+    }
+}
+
+fn checked<'c>(check: impl Fn() -> Checked + 'c) -> Option<Check<'c>> {
+    Some(Box::new(check))
+}
+
+/// Checks the idempotency key of the request first.
+fn keyed<'c>(request: &'c Request, check: impl Fn() -> Checked + 'c) -> Option<Check<'c>> {
+    checked(move || check_key(request).and_then(|()| check()))
+}
+
+fn audited<'c>(describe: impl Fn(&dyn Names) -> Decision + 'c) -> Option<Audit<'c>> {
+    Some(Box::new(describe))
+}
+
+const fn client<'c>(request: &Request, reach: Reach<'c>) -> Sender<'c> {
+    Sender::Client(request.principal, reach)
+}

@@ -1,0 +1,277 @@
+//! The table of commands. The texts of audit rows are stored, so a change of one needs a new version (R8).
+
+use super::{Policy, Sender, audited, checked, client, keyed};
+use crate::{
+    apply::{
+        array,
+        audit::{
+            decision::{self, Decision},
+            hex,
+        },
+        cluster, drain, graph,
+        job::check_reason,
+        label, limit, node, pause,
+        request::check_key,
+        scope::Reach,
+        secret, step, token, trust, upload,
+    },
+    audit::AuditCommand,
+    command::Command,
+    ids::Principal,
+    reply::Refusal,
+    secret::SecretCommand,
+};
+
+impl Command {
+    /// How this command is checked, audited and limited.
+    pub(crate) fn policy(&self) -> Policy<'_> {
+        match self {
+            Self::Submit(submit) => Policy {
+                check: keyed(&submit.request, move || submit.spec.check().map_err(Refusal::SpecIsInvalid)),
+                audit: None,
+                sender: client(&submit.request, Reach::Spec(&submit.spec)),
+                adds_work: true,
+            },
+            Self::SubmitArray(submit) => Policy {
+                check: keyed(&submit.request, move || array::check(submit)),
+                audit: None,
+                sender: client(&submit.request, Reach::Spec(&submit.spec)),
+                adds_work: true,
+            },
+            // Items have no queue before their array is submitted. They count toward the quota.
+            Self::PutItems(put) => Policy {
+                check: checked(move || upload::check(put)),
+                audit: None,
+                sender: Sender::Unlimited,
+                adds_work: true,
+            },
+            Self::SubmitGraph(submit) => Policy {
+                check: checked(move || graph::check(submit)),
+                audit: None,
+                sender: client(&submit.request, Reach::Graph(&submit.jobs)),
+                adds_work: true,
+            },
+            Self::Retry { request, job, .. } => Policy {
+                check: checked(move || check_key(request)),
+                audit: audited(move |names| decision::retry(names, request, *job)),
+                sender: client(request, Reach::Retry(*job)),
+                adds_work: true,
+            },
+            Self::Cancel { request, job, reason } => Policy {
+                check: keyed(request, move || check_reason(reason.as_deref())),
+                audit: audited(move |names| decision::job(names, request, "job.cancel", *job).reason(reason)),
+                sender: client(request, Reach::Job(*job)),
+                adds_work: false,
+            },
+            Self::PauseJob { request, job, paused, reason } => Policy {
+                check: checked(move || pause::check_job(request, *job, reason.as_deref())),
+                audit: audited(move |names| {
+                    decision::job(names, request, if *paused { "job.pause" } else { "job.resume" }, *job).reason(reason)
+                }),
+                sender: client(request, Reach::Job(*job)),
+                adds_work: false,
+            },
+
+            // A job can't end without its steps, so they are accepted while disks are full.
+            Self::RequestStep(asked) => Policy {
+                check: checked(move || step::check(asked)),
+                audit: None,
+                sender: client(&asked.request, Reach::Step(asked)),
+                adds_work: false,
+            },
+            // It does not say who asks, so the node checks the limits with `Ledger::may_suspend`.
+            Self::AwaitSteps(awaited) => Policy {
+                check: checked(move || step::check_awaited(awaited)),
+                audit: None,
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::AnswerQuestion(given) => Policy {
+                check: checked(move || check_key(&given.request)),
+                audit: audited(move |names| decision::answer(names, given)),
+                sender: client(&given.request, Reach::Job(given.job)),
+                adds_work: false,
+            },
+            Self::ChangeState(change) => Policy {
+                check: checked(move || check_key(&change.request)),
+                audit: audited(move |_| decision::state(change)),
+                sender: client(&change.request, Reach::Function { queue: &change.queue, name: &change.function }),
+                adds_work: false,
+            },
+
+            Self::PauseQueue { request, queue, paused, reason } => Policy {
+                check: checked(move || pause::check_queue(request, queue, reason.as_deref())),
+                audit: audited(move |_| {
+                    Decision::asked(request, if *paused { "queue.pause" } else { "queue.resume" }, queue).reason(reason)
+                }),
+                sender: client(request, Reach::Queue(queue)),
+                adds_work: false,
+            },
+            Self::LimitQueue { request, queue, limits } => Policy {
+                check: checked(move || limit::check(request, queue, limits)),
+                audit: audited(move |_| decision::queue_limits(request, queue, limits)),
+                sender: client(request, Reach::Queue(queue)),
+                adds_work: false,
+            },
+
+            Self::Definition(command) => command.policy(),
+
+            Self::Secret(command @ SecretCommand::Set { request, name, .. }) => Policy {
+                check: checked(move || secret::check(command)),
+                audit: audited(move |_| Decision::asked(request, "secret.set", name)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::Secret(command @ SecretCommand::Remove { request, name }) => Policy {
+                check: checked(move || secret::check(command)),
+                audit: audited(move |_| Decision::asked(request, "secret.remove", name)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::Secret(command @ SecretCommand::HandOverKeys(_)) => Policy {
+                check: checked(move || secret::check(command)),
+                audit: None,
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+
+            Self::RegisterNode(registration) => Policy {
+                check: checked(move || node::check(registration).map_err(Refusal::SpecIsInvalid)),
+                audit: None,
+                sender: Sender::NodeWithKey(registration.key),
+                adds_work: false,
+            },
+            Self::GuardNode { node, .. }
+            | Self::RetireNode { node, .. }
+            | Self::StopDrained { node }
+            | Self::LapseNode { node, .. } => {
+                Policy { check: None, audit: None, sender: Sender::Node(*node), adds_work: false }
+            }
+            Self::DrainNode(asked) => Policy {
+                check: keyed(&asked.request, move || drain::check(asked)),
+                audit: audited(move |names| decision::drain(names, asked)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::LabelNode(asked) => Policy {
+                check: keyed(&asked.request, move || label::check(asked)),
+                audit: audited(move |names| decision::labels(names, asked)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::ExpelNode { request, node, reason, force } => Policy {
+                check: keyed(request, move || check_reason(reason.as_deref())),
+                audit: audited(move |names| {
+                    Decision::asked(request, "node.remove", names.node_name(*node))
+                        .with(if *force { "forced" } else { "" })
+                        .reason(reason)
+                }),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+
+            Self::FoundCluster(founding) => Policy {
+                check: checked(move || {
+                    cluster::check_voters(founding.voters).and_then(|()| trust::check_root(&founding.root))
+                }),
+                audit: None,
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::SetVoters { request, voters } => Policy {
+                check: keyed(request, move || cluster::check_voters(*voters)),
+                audit: audited(move |_| Decision::asked(request, "cluster.voters", voters)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::Audit(AuditCommand::Start { by }) => Policy {
+                check: None,
+                audit: audited(move |_| Decision::new(Some(*by), "audit.start", "cluster")),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+
+            Self::CreateToken(create) => Policy {
+                check: checked(move || token::check(create)),
+                audit: audited(move |names| decision::new_token(names, create)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::RedeemToken(redeem) => Policy {
+                check: None,
+                audit: audited(move |_| Decision::new(Some(Principal(redeem.token.0)), "node.join", &redeem.name)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::RevokeToken { token } => Policy {
+                check: None,
+                audit: audited(move |names| decision::revoked_token(names, None, *token)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::Audit(AuditCommand::RevokeToken { by, token }) => Policy {
+                check: None,
+                audit: audited(move |names| decision::revoked_token(names, Some(*by), *token)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+
+            Self::RevokeKey(revoke) => Policy {
+                check: checked(move || check_reason(revoke.reason.as_deref())),
+                audit: audited(move |_| {
+                    Decision::new(revoke.by, "key.revoke", hex(&revoke.key.0)).reason(&revoke.reason)
+                }),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::StageRoot(stage) => Policy {
+                check: checked(move || trust::check_stage(stage)),
+                audit: audited(move |_| Decision::asked(&stage.request, "ca.rotate", hex(&stage.root.id.0))),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::ActivateRoot { root } => Policy {
+                check: None,
+                audit: audited(move |_| Decision::new(None, "ca.activate", hex(&root.0))),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::RemoveRoot { root } => Policy {
+                check: None,
+                audit: audited(move |_| Decision::new(None, "ca.remove", hex(&root.0))),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+            Self::Audit(AuditCommand::AbortRotation { by, root }) => Policy {
+                check: None,
+                audit: audited(move |_| Decision::new(Some(*by), "ca.abort", hex(&root.0))),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
+
+            // The cluster's own bookkeeping. A command that a user asks for needs a row of its own.
+            Self::Assign(_)
+            | Self::EndAttempt(_)
+            | Self::NoteProgress { .. }
+            | Self::FireTimers { .. }
+            | Self::StopTasks { .. }
+            | Self::StopSteps { .. }
+            | Self::Notification(_)
+            | Self::AdmitStorage(_)
+            | Self::BeginGeneration(_)
+            | Self::RemoveNode { .. }
+            | Self::AssertHash { .. }
+            | Self::MarkContentHash
+            | Self::ExpireJobs { .. }
+            | Self::ExpireRequests { .. }
+            | Self::ExpireEvents { .. }
+            | Self::ExpireArray { .. }
+            | Self::ExpireUpload { .. }
+            | Self::ExpireRevocations { .. }
+            | Self::ExpireTokens { .. }
+            | Self::Audit(AuditCommand::Expire { .. } | AuditCommand::Introduce { .. }) => {
+                Policy { check: None, audit: None, sender: Sender::Unlimited, adds_work: false }
+            }
+        }
+    }
+}

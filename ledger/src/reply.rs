@@ -1,5 +1,7 @@
 //! What a command answers. A refusal is a value: the ledger is as it was before (style: three kinds of wrong).
 
+mod error;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -159,7 +161,7 @@ pub struct Assigned {
     pub fence: Fence,
 }
 
-/// Why a command changed nothing.
+/// Why a command changed nothing. Each variant has its error code and message in `reply/error.rs`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
     /// The bytes are no command.

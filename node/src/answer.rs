@@ -8,7 +8,7 @@
 //! notify      posts the ends of jobs
 //! change      proposes changes of the ledger
 //! reading     reads records of the ledger from one view
-//! refuse      turns refusals into errors for clients
+//! refuse      errors that several kinds of requests share
 //! people      puts names into replies
 //! unavailable the errors for requests that can't be answered now
 //! permission  checks the role of the client
@@ -36,7 +36,7 @@ mod people;
 mod permission;
 mod queue;
 mod reading;
-pub mod refuse;
+mod refuse;
 mod routes;
 mod secret;
 mod step;

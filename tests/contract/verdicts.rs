@@ -8,7 +8,7 @@ use quorla_ledger::check_stateless;
 use quorla_ledger::command::{Command, Request, Submit};
 use quorla_ledger::ids::Principal;
 use quorla_ledger::limits::Limit;
-use quorla_node::answer::{convert, refuse};
+use quorla_node::answer::convert;
 
 /// A change to a job that is acceptable without it.
 type Change = Box<dyn Fn(&mut JobRequest)>;
@@ -25,7 +25,7 @@ fn verdict(what: &str, change: &Change) -> Option<ErrorCode> {
     let request =
         Request { principal: Principal([0; 32]), id: JobId::from_parts(1, 1), key: job.idempotency_key.take() };
     let command = Command::Submit(Submit { request, spec: convert::spec(job), seed: 0 });
-    let of_ledger = check_stateless(&command).err().map(|refusal| refuse::refused(what, &refusal));
+    let of_ledger = check_stateless(&command).err().map(|refusal| refusal.to_error(what));
     assert_eq!(of_client, of_ledger.as_ref().map(|refusal| refusal.code), "{what}: the ledger says {of_ledger:?}");
     of_client
 }

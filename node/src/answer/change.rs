@@ -9,10 +9,7 @@ use quorla_ledger::{
     reply::{self, Refusal},
 };
 
-use crate::{
-    answer::{Dispatch, refuse},
-    metrics, version,
-};
+use crate::{answer::Dispatch, metrics, version};
 
 /// What to do where something may be done and can't be seen (R9).
 pub(super) const ASK_AGAIN: &str = "Ask again with the same ids; the cluster remembers them for a day.";
@@ -46,10 +43,10 @@ impl Dispatch {
     }
 
     pub(super) async fn propose(&self, attempt: &str, command: &Command) -> Result<reply::Reply, ErrorBody> {
-        check_stateless(command).map_err(|refusal| refuse::refused(attempt, &refusal))?;
+        check_stateless(command).map_err(|refusal| refusal.to_error(attempt))?;
         self.room.check(command).map_err(|refusal| {
             metrics::count_refused_for_disk();
-            refuse::refused(attempt, &refusal)
+            refusal.to_error(attempt)
         })?;
         let plain = encode_command_of(version::build(), command);
         if command.version_meant() > plain[0] {
@@ -108,7 +105,7 @@ impl Dispatch {
 
 fn done(attempt: &str, reply: reply::Reply) -> Result<reply::Reply, ErrorBody> {
     match reply {
-        reply::Reply::Refused(refusal) => Err(refuse::refused(attempt, &refusal)),
+        reply::Reply::Refused(refusal) => Err(refusal.to_error(attempt)),
         reply => Ok(reply),
     }
 }

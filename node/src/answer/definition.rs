@@ -3,7 +3,7 @@
 //! The first due time of a schedule is computed here, because the ledger knows no calendar (R56).
 
 pub(super) mod http;
-pub(super) mod refuse;
+mod refuse;
 pub(super) mod run;
 mod template;
 mod view;
@@ -28,7 +28,7 @@ use crate::{
         Dispatch,
         job::submit::{seed, submitted},
         reading::Reading,
-        refuse::{bounded, refused, unexpected},
+        refuse::{bounded, unexpected},
     },
     endpoint::Shown,
     front::Caller,
@@ -75,7 +75,7 @@ impl Dispatch {
         let template = Box::new(template::template(&definition));
         let command = Command::from(DefinitionCommand::Apply { request, template, first_due });
         let (version, changed) = if dry_run {
-            check_stateless(&command).map_err(|refusal| refused(attempt, &refusal))?;
+            check_stateless(&command).map_err(|refusal| refusal.to_error(attempt))?;
             let changed = previous.as_ref() != Some(&definition);
             (record.version.saturating_add(changed.into()), changed)
         } else {
@@ -156,7 +156,7 @@ impl Dispatch {
             reply::Reply::Refused(Refusal::Definition(DefinitionRefusal::IsUnknown)) => {
                 Err(refuse::unknown(attempt, name))
             }
-            reply::Reply::Refused(refusal) => Err(refused(attempt, &refusal)),
+            reply::Reply::Refused(refusal) => Err(refusal.to_error(attempt)),
             reply => self.seen_since(attempt, led).await.map(|_| reply),
         }
     }

@@ -8,7 +8,7 @@ use quorla_ledger::command::{Command, DefinitionCommand, Delivery};
 use quorla_ledger::definition::DefinitionRefusal;
 use quorla_ledger::reply::{Refusal, Reply};
 
-use crate::answer::{Dispatch, refuse};
+use crate::answer::Dispatch;
 use crate::clock::SystemClock;
 use crate::hook::scheme::Content;
 use crate::hook::{ATTEMPT, HookOutcome, HookRequest};
@@ -72,7 +72,7 @@ impl Dispatch {
                 Ok(HookOutcome::Paused)
             }
             Reply::Refused(refusal) => {
-                let error = refuse::refused(ATTEMPT, &refusal);
+                let error = refusal.to_error(ATTEMPT);
                 match error.code {
                     ErrorCode::Overloaded => self.note_refused(name, SkipReason::ClusterIsFull).await,
                     ErrorCode::QuotaExceeded => self.note_refused(name, SkipReason::QuotaIsUsed).await,

@@ -19,7 +19,7 @@ use quorla_ledger::units::Millis;
 use quorla_ledger::{Command, Ledger, Reply, tables};
 use tokio::time::sleep;
 
-use crate::answer::{Dispatch, reading::Reading, refuse};
+use crate::answer::{Dispatch, reading::Reading};
 use crate::clock::SystemClock;
 use crate::{metrics, version};
 
@@ -93,7 +93,7 @@ impl Dispatch {
         report(&tried);
         let command = encode_command_of(version::build(), &Command::Notification(tried));
         match self.consensus.propose(Lane::Owner, command).await {
-            Ok(Reply::Refused(refusal)) => Err(refuse::refused(ATTEMPT, &refusal)),
+            Ok(Reply::Refused(refusal)) => Err(refusal.to_error(ATTEMPT)),
             Ok(_) => Ok(()),
             Err(error) => Err(self.not_proposed(ATTEMPT, &error)),
         }

@@ -5,13 +5,13 @@ mod http;
 
 use quorla_client::{
     ErrorBody, ErrorCode, ReadLevel, RemoveSecret, Reply, SecretChanged, SecretList, SecretReply, SecretRequest,
-    SecretView, SetSecret, check_secret_name, limits::SECRETS_MAX,
+    SecretView, SetSecret, check_secret_name,
 };
 use quorla_ledger::{
     command::{Command, Request},
     ids::Principal,
     reply::{self, Refusal},
-    secret::{SecretCommand, SecretOutcome, SecretRecord, SecretRefusal},
+    secret::{SecretCommand, SecretOutcome, SecretRecord},
     tables,
 };
 
@@ -109,27 +109,13 @@ impl Reading {
     }
 }
 
-/// The code and the words for a refusal of the ledger.
-pub(super) fn explain(refusal: SecretRefusal) -> (ErrorCode, String) {
-    match refusal {
-        SecretRefusal::IsUnknown => (ErrorCode::NotFound, "there is no such secret; see `quorla secret list`".into()),
-        SecretRefusal::AreExhausted => {
-            (ErrorCode::LimitExceeded, format!("a cluster can have at most {SECRETS_MAX} secrets; remove unused ones"))
-        }
-        // Clients repeat a request after this code.
-        SecretRefusal::RootIsStale | SecretRefusal::KeysAreMissing => {
-            (ErrorCode::NoQuorum, "the CA was rotated at the same moment; try again".into())
-        }
-    }
-}
-
 fn changed(attempt: &str, name: String, by: Principal, reply: &reply::Reply) -> Result<SecretChanged, ErrorBody> {
     match reply {
         reply::Reply::Secret(SecretOutcome::Changed { version }) => {
             tracing::info!(name, version, by = %KeyId(by.0), request = attempt, "a secret has changed");
             Ok(SecretChanged { name, version: *version })
         }
-        reply::Reply::Refused(refusal) => Err(refuse::refused(attempt, refusal)),
+        reply::Reply::Refused(refusal) => Err(refusal.to_error(attempt)),
         _ => Err(refuse::unexpected(attempt)),
     }
 }

@@ -43,7 +43,7 @@ impl Dispatch {
     ) -> Told {
         let (reading, record) = self.read_definition(attempt, name, read).await?;
         let version = version.unwrap_or(record.version);
-        let unknown = || refuse::refused(attempt, &DefinitionRefusal::VersionIsUnknown);
+        let unknown = || DefinitionRefusal::VersionIsUnknown.to_error(attempt);
         let kept = reading.definition_version(name, version)?.ok_or_else(unknown)?;
         let definition = kept.template.definition;
         let warnings = match version == record.version {

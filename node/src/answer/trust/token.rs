@@ -1,16 +1,13 @@
 //! Tokens for clients and nodes, and the certificate of a node that joins.
 
-use quorla_client::{
-    CreateToken, CreatedToken, ErrorBody, ErrorCode, Join, ReadLevel, Reply, RevokeToken, TokenView,
-    limits::{PERSON_BYTES_MAX, TOKEN_SCOPES_MAX},
-};
+use quorla_client::{CreateToken, CreatedToken, ErrorBody, ErrorCode, Join, ReadLevel, Reply, RevokeToken, TokenView};
 use quorla_ledger::{
     Command,
     audit::AuditCommand,
     command::{CreateToken as Create, RedeemToken},
     ids::{NodeKey, Principal, TokenId},
     reply,
-    token::{Token, TokenRefusal},
+    token::Token,
     units::Millis,
 };
 
@@ -125,52 +122,6 @@ impl Dispatch {
             None => peer.address.clone(),
         });
         std::iter::once(self.about.address.clone()).chain(others).take(ADDRESSES_TOLD).collect()
-    }
-}
-
-/// The code and the reason of a refusal about a token.
-pub(crate) fn explain(refusal: &TokenRefusal) -> (ErrorCode, String) {
-    let invalid = |why: String| (ErrorCode::InvalidRequest, why);
-    let denied = |why: String| (ErrorCode::Denied, format!("the token is limited to {why}"));
-    let exceeded = |why: String| (ErrorCode::QuotaExceeded, format!("the submitter's token allows {why}"));
-    match refusal {
-        TokenRefusal::PersonIsInvalid => {
-            invalid(format!("the person is empty, has more than {PERSON_BYTES_MAX} bytes, or has a control character"))
-        }
-        TokenRefusal::LimitsAreInvalid => invalid(format!(
-            "a token can have {TOKEN_SCOPES_MAX} queues and as many prefixes, and a quota is at least 1"
-        )),
-        TokenRefusal::RoleHasNoLimits => invalid("only a token with the role client can have limits".to_owned()),
-        TokenRefusal::QueueIsOutside { queue, queues } => {
-            denied(format!("the queues {}, and this needs the queue {queue}", queues.join(", ")))
-        }
-        TokenRefusal::NameIsOutside { name, prefixes } => {
-            denied(format!("names that begin with {}, and this needs the name {name}", prefixes.join(" or ")))
-        }
-        TokenRefusal::RequesterIsOfAnother => {
-            denied("steps of its own jobs, and this job has another submitter".to_owned())
-        }
-        TokenRefusal::QueueIsShared => denied("some names, and this affects all jobs of the queue".to_owned()),
-        TokenRefusal::JobsExceedQuota { live, added, max } => {
-            exceeded(format!("{max} live jobs (live_jobs_max); it has {live}, and this adds {added}"))
-        }
-        TokenRefusal::BytesExceedQuota { live, added, max } => {
-            exceeded(format!("{max} bytes of live jobs (live_bytes_max); it has {live}, and this adds {added}"))
-        }
-    }
-}
-
-/// What to try after such a refusal.
-pub(crate) const fn hint(refusal: &TokenRefusal) -> Option<&'static str> {
-    match refusal {
-        TokenRefusal::QueueIsOutside { .. } => Some("Choose one of these queues with --queue, or use another token."),
-        TokenRefusal::NameIsOutside { .. } => Some("Choose such a name with --name, or use another token."),
-        TokenRefusal::RequesterIsOfAnother => Some("Request the step from within the job, with the token that it has."),
-        TokenRefusal::QueueIsShared => Some("Use a token without name prefixes."),
-        TokenRefusal::JobsExceedQuota { .. } | TokenRefusal::BytesExceedQuota { .. } => {
-            Some("Wait until some of its jobs have ended, or ask an administrator for a token with a higher quota.")
-        }
-        TokenRefusal::PersonIsInvalid | TokenRefusal::LimitsAreInvalid | TokenRefusal::RoleHasNoLimits => None,
     }
 }
 

@@ -25,6 +25,7 @@ mod queue;
 mod refusal;
 mod reply;
 mod request;
+pub mod retry;
 mod role;
 mod schema;
 mod secret;

@@ -1,6 +1,6 @@
 //! Client programs: each does one thing after another, with the real retry step of the client library.
 
-use quorla_client::{
+use quorla_api::{
     ErrorBody, ErrorCode,
     retry::{GiveUp, RetryRules, Route, Step, Tries, TryOutcome},
 };
@@ -10,7 +10,6 @@ use quorla_ledger::{
     ids::{JobId, Principal},
     units::Millis,
 };
-use quorla_node::answer::refuse;
 
 use super::{
     agenda::Moment,
@@ -97,7 +96,7 @@ impl World {
     pub(super) fn caller_hears(&mut self, caller: Caller, call: u64, answer: Answer) {
         let outcome = match &answer {
             Answer::Done(_) | Answer::Seen { .. } => TryOutcome::Done,
-            Answer::Refused(refusal) => read(&refuse::refused("ask", refusal)),
+            Answer::Refused(refusal) => read(&refusal.to_error("ask")),
             Answer::Overloaded => read(&ErrorBody::new(ErrorCode::Overloaded, "ask").retry_after_ms(100)),
             Answer::NoQuorum => read(&ErrorBody::new(ErrorCode::NoQuorum, "ask")),
             Answer::NotLeader { leader } => TryOutcome::NotLeader { leader: *leader },

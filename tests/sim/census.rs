@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorla_client::{Cause, Noted};
+use quorla_api::{Cause, Noted};
 use quorla_ledger::{Reply, command::DefinitionCommand, record::JobState};
 
 use super::{

@@ -3,7 +3,7 @@
 //! Like the client library, a program repeats a request until it sees the step, and lets its job wait if a step takes long. It
 //! looks at the replica of its own node, which may be behind: that costs time only.
 
-use quorla_client::{DONE, NOT_DONE};
+use quorla_api::{DONE, NOT_DONE};
 use quorla_ledger::{
     Command, Records, Tables,
     codec::decode,

@@ -94,10 +94,16 @@ const LAYERS: &[Layer] = &[
         may_not_name: &["quinn", "rocksdb", "openraft", "bincode"],
         may_not_reach: &[],
     },
+    Layer {
+        name: "quorla-sim",
+        sees: &["quorla-api", "quorla-ledger", "quorla-calendar", "quorla-actors"],
+        may_not_name: &[],
+        may_not_reach: &[],
+    },
 ];
 
 /// These look at everything, and nothing looks at them.
-const ON_TOP: &[&str] = &["quorla-tests", "quorla-features", "quorla-sim", "quorla-benches"];
+const ON_TOP: &[&str] = &["quorla-tests", "quorla-features", "quorla-benches"];
 
 /// Every edge of the workspace is one that the layers allow.
 pub(super) fn edges_point_down(graph: &Graph) -> Vec<Finding> {

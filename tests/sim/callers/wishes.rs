@@ -1,6 +1,6 @@
 //! What a client program wants next, given what it was told so far.
 
-use quorla_client::{DefinitionChange, QueueLimits};
+use quorla_api::{DefinitionChange, QueueLimits};
 use quorla_ledger::{
     Refusal, Reply,
     command::{DefinitionCommand, DrainOrder, Request, Tasks},

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use quorla_client::Rate;
+use quorla_api::Rate;
 use quorla_ledger::{Command, Reply, ids::JobId, units::Millis};
 
 use super::{Committed, Fact, Invariant};

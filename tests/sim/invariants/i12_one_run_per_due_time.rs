@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use quorla_client::{Cause, DefinitionChange, Noted, Schedule, SkipReason, Times};
+use quorla_api::{Cause, DefinitionChange, Noted, Schedule, SkipReason, Times};
 use quorla_ledger::{
     command::{DefinitionCommand, FirstDue},
     units::Millis,

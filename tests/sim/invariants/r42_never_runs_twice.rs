@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorla_client::NOT_DONE;
+use quorla_api::NOT_DONE;
 use quorla_ledger::{Command, Reply, event::Event, ids::JobId, spec::Restart};
 
 use super::{Fact, Invariant};

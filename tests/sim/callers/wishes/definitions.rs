@@ -1,6 +1,6 @@
 //! The client that applies definitions, triggers them, interferes with their runs, and submits graphs.
 
-use quorla_client::DefinitionChange;
+use quorla_api::DefinitionChange;
 use quorla_ledger::{
     Tables, codec,
     command::{DefinitionCommand, Delivery, Publish, Request, RetryFrom},

@@ -6,7 +6,7 @@
 //!
 //! `N` names a server: an address here, a number in the simulation.
 
-pub use quorla_api::TryOutcome;
+pub use crate::TryOutcome;
 
 /// Where the next try goes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,12 +88,15 @@ impl Tries {
     }
 
     /// No try begins later than this after the first one.
-    pub(crate) const fn give_up_after_ms(&self) -> u64 {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn give_up_after_ms(&self) -> u64 {
         self.rules.give_up_after_ms
     }
 
     /// Takes over from another request that carried this one whether its outcome was ever unknown.
-    pub(crate) const fn carried_by(&mut self, carrier: &Self) {
+    #[doc(hidden)]
+    pub const fn carried_by(&mut self, carrier: &Self) {
         self.was_unknown |= carrier.was_unknown;
     }
 

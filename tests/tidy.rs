@@ -4,6 +4,7 @@
 //! samples that break the rule. Here they meet the real tree. What clippy can hold, clippy holds.
 
 mod byte_fields;
+mod catch_alls;
 mod exceptions;
 mod findings;
 mod graph;
@@ -16,6 +17,7 @@ mod purity;
 mod sizes;
 mod source;
 mod surroundings;
+mod tasks;
 mod tokens;
 mod tree;
 mod words;
@@ -37,7 +39,9 @@ const CHECKERS: &[fn(&Source) -> Vec<Finding>] = &[
     homes::clock_has_one_home,
     homes::metric_names_have_one_home,
     byte_fields::bytes_are_serialized_in_one_piece,
+    catch_alls::commands_and_refusals_have_no_default,
     modules::node_modules_point_down,
+    tasks::node_tasks_are_supervised,
     purity::ledger_is_pure,
     surroundings::file_says_what_it_owns,
     surroundings::tests_take_any_port,

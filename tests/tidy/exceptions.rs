@@ -22,6 +22,24 @@ pub(super) const EXCEPTIONS: &[Exception] = &[
         why: "a table with a line for each request",
     },
     Exception {
+        rule: "function-size",
+        path: "ledger/src/apply/policy/commands.rs",
+        findings: 1,
+        why: "a table with a row for each command",
+    },
+    Exception {
+        rule: "function-size",
+        path: "ledger/src/reply/error.rs",
+        findings: 1,
+        why: "a table with a row for each refusal",
+    },
+    Exception {
+        rule: "catch-all",
+        path: "node/src/answer/change.rs",
+        findings: 1,
+        why: "`change_once` gets only jobs and arrays, and takes the specification out of either",
+    },
+    Exception {
         rule: "clock",
         path: "consensus/src/log_store/writer.rs",
         findings: 3,

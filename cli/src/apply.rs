@@ -1,22 +1,8 @@
 //! `quorla apply`: creates or updates definitions from files. All files are checked before the first one is sent.
-//!
-//! ```text
-//! files -> syntax -> tree -> read (trigger, settings, keys) -> Definition -> write -> changes
-//! ```
 
-mod changes;
 mod files;
-mod keys;
-mod mistake;
-mod read;
-mod settings;
-mod syntax;
 #[cfg(test)]
 mod tests;
-mod text;
-mod tree;
-mod trigger;
-mod write;
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
@@ -26,17 +12,14 @@ use futures::{StreamExt as _, stream};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use quorla_client::limits::{APPLY_IN_FLIGHT_MAX, IDEMPOTENCY_KEY_BYTES_MAX, SHORT_NAME_BYTES_MAX};
 use quorla_client::{Client, Definition, DefinitionApplied, Error, Trigger};
+use quorla_definitions::{Change, changes};
 use serde_json::{Value, json};
-
-pub(crate) use text::FILES;
-pub(crate) use write::as_toml;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::is_place;
+use crate::job::here::is_place;
 use crate::output::{Document, Output, Table, date};
 use crate::session::Session;
-use changes::Change;
 use files::File;
 
 pub(crate) const EXAMPLES: &str = r#"Examples:
@@ -168,7 +151,7 @@ impl Applied<'_> {
 
     fn changes(&self) -> Vec<Change> {
         match self.answer.changed {
-            true => changes::between(self.answer.previous.as_ref(), &self.file.definition),
+            true => changes(self.answer.previous.as_ref(), &self.file.definition),
             false => Vec::new(),
         }
     }

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use quorla_definitions::value::span_ms;
 
 use crate::agent::AgentCommand;
 use crate::apply::Apply;
@@ -20,10 +21,10 @@ use crate::dev::Dev;
 use crate::doctor::Doctor;
 use crate::drill::DrillCommand;
 use crate::event::EventCommand;
+use crate::job::JobCommand;
 use crate::job::call::Call;
 use crate::job::question::Ask;
 use crate::job::step::Step;
-use crate::job::{JobCommand, span_ms};
 use crate::login::Login;
 use crate::mcp::Mcp;
 use crate::node::NodeCommand;
@@ -85,10 +86,10 @@ pub(crate) enum Command {
     /// Call a function of a worker, wait, and print its result
     #[command(after_help = crate::job::call::EXAMPLES)]
     Call(Box<Call>),
-    /// In a script that runs as a job: run a command once, however often the script begins again
+    /// In a script that runs as a job: run a command once, even if the script restarts
     #[command(after_help = crate::job::step::EXAMPLES)]
     Step(Box<Step>),
-    /// In a script that runs as a job: ask people, and print the answer
+    /// In a script that runs as a job: ask a person a question, and print the answer
     #[command(after_help = crate::job::question::ASK_EXAMPLES)]
     Ask(Ask),
     /// Run one command as many tasks, and follow their progress
@@ -97,7 +98,7 @@ pub(crate) enum Command {
     /// Create or update definitions from TOML, YAML or JSON files
     #[command(after_help = crate::apply::EXAMPLES)]
     Apply(Apply),
-    /// List, start, pause and roll back definitions: pipelines, schedules, webhooks, readers of events
+    /// List, start, pause and roll back definitions: pipelines, schedules, webhooks, event triggers
     #[command(subcommand)]
     Definition(DefinitionCommand),
     /// Show when a definition runs next
@@ -109,7 +110,7 @@ pub(crate) enum Command {
     /// List, limit, pause and resume queues
     #[command(subcommand)]
     Queue(QueueCommand),
-    /// List functions with keys, and what they remember
+    /// List and inspect agents: functions that keep state for each key
     #[command(subcommand)]
     Agent(AgentCommand),
     /// List the workers: programs that run functions
@@ -118,7 +119,7 @@ pub(crate) enum Command {
     /// List the sessions: jobs with a terminal
     #[command(subcommand)]
     Session(SessionCommand),
-    /// Publish events, and follow those of the cluster
+    /// Publish events, and follow the cluster's own events
     #[command(subcommand)]
     Event(EventCommand),
     /// Watch nodes, queues, running jobs and workers on one screen
@@ -148,7 +149,7 @@ pub(crate) enum Command {
     /// List the clusters that you are logged in to, and choose one
     #[command(subcommand)]
     Profile(ProfileCommand),
-    /// Back up the ledger, verify backups, and restore a cluster from one
+    /// Back up the cluster's data, verify backups, and restore a cluster from one
     #[command(subcommand, after_help = crate::backup::TARGETS)]
     Backup(BackupCommand),
     /// Check this machine and the cluster for problems, and suggest fixes

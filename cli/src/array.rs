@@ -10,8 +10,6 @@ mod wait;
 
 use clap::Subcommand;
 
-pub(crate) use items::range;
-
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::job;

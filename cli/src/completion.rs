@@ -10,12 +10,12 @@ use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
 use quorla_client::{
     Client, ClusterEvent, Error, JobSummary, KeysQuery, ListQuery, Options, Profile, ReadLevel, profile,
 };
+use quorla_definitions::value::function_name;
 
 use crate::arguments::{Cli, Completion};
 use crate::definition::trigger;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::function::named;
 use crate::output::Output;
 
 pub(crate) const EXAMPLES: &str = "Examples:\n  quorla completion bash > ~/.local/share/bash-completion/completions/quorla\n  \
@@ -164,7 +164,7 @@ async fn events(client: Client) -> Result<Candidates, Error> {
 
 async fn functions(client: Client) -> Result<Candidates, Error> {
     let workers = client.workers().await?;
-    let mut names: Vec<String> = workers.iter().flat_map(|worker| worker.functions.iter().map(named)).collect();
+    let mut names: Vec<String> = workers.iter().flat_map(|worker| worker.functions.iter().map(function_name)).collect();
     names.sort();
     names.dedup();
     Ok(names.into_iter().map(CompletionCandidate::new).collect())

@@ -7,12 +7,13 @@ mod list;
 use clap::{Args, Subcommand};
 use quorla_client::{DefinitionView, Payload};
 
-pub(crate) use history::cause;
 pub(crate) use list::trigger;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{accepted, input, key};
+use crate::flag::key;
+use crate::job::input;
+use crate::job::wait::accepted;
 use crate::number::whole;
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
@@ -116,7 +117,8 @@ async fn show(arguments: &Info, session: &Session, output: &Output) -> Result<Ex
         })?;
     } else {
         output.raw(
-            format!("{}\n{}", comments(&view, client.server_ms()), crate::apply::as_toml(&view.definition)).as_bytes(),
+            format!("{}\n{}", comments(&view, client.server_ms()), quorla_definitions::as_toml(&view.definition))
+                .as_bytes(),
         )?;
     }
     for warning in &view.warnings {

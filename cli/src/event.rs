@@ -9,7 +9,7 @@ use quorla_client::{Client, EventView, JobId};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::detail;
+use crate::job::history::detail;
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
 
@@ -27,7 +27,7 @@ pub(crate) enum EventCommand {
     /// Print events as they happen, until Ctrl-C
     #[command(after_help = EXAMPLES)]
     Tail(Tail),
-    /// Start all definitions that read an event
+    /// Publish an event, which starts all definitions that subscribe to it
     #[command(after_help = publish::EXAMPLES)]
     Publish(publish::Publish),
 }

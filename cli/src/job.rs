@@ -1,58 +1,47 @@
 //! `quorla job`, with one file per subcommand, and `quorla call`.
 
 pub(crate) mod advice;
-mod after;
+pub(crate) mod after;
 pub(crate) mod call;
 mod cancel;
 mod defaults;
-mod duration;
 mod each;
 mod explain;
 mod from_file;
 mod graph;
-mod here;
-mod history;
+pub(crate) mod here;
+pub(crate) mod history;
 pub(crate) mod input;
 mod limits;
 mod list;
 mod logs;
 mod moment;
+pub(crate) mod outcome;
 pub(crate) mod pause;
 mod printing;
 pub(crate) mod question;
-mod request;
+pub(crate) mod request;
 mod retry;
-mod rows;
+pub(crate) mod rows;
 mod run;
-mod show;
+pub(crate) mod show;
 pub(crate) mod step;
 mod stuck;
 mod submit;
 mod terms;
 mod tree;
-mod wait;
+pub(crate) mod wait;
 mod waiting;
+pub(crate) mod which;
 
-use clap::{Args, Subcommand};
-use quorla_client::JobId;
-use serde_json::Value;
-
-pub(crate) use after::AfterFlags;
-pub(crate) use duration::{bytes, cpu_milli, label, memory_bytes, span_ms};
-pub(crate) use here::is_place;
-pub(crate) use history::detail;
-pub(crate) use logs::KEEP_MORE;
-pub(crate) use request::{RequestFlags, RestartName, SignalName, backoff, key};
-pub(crate) use rows::{ended, page, state, took};
-pub(crate) use run::{explain as explain_end, passes_by_waiting};
-pub(crate) use show::held;
-pub(crate) use wait::accepted;
+use clap::Subcommand;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::output::{Document, Output, Table};
+use crate::output::Output;
 use crate::session::Session;
 use crate::terminal::{attach, replay};
+use which::Which;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum JobCommand {
@@ -108,14 +97,6 @@ pub(crate) enum JobCommand {
     History(Which),
 }
 
-/// One job.
-#[derive(Debug, Args)]
-pub(crate) struct Which {
-    /// Id of the job, a unique prefix of it, its name, or `last`
-    #[arg(value_name = "JOB")]
-    pub(crate) job: String,
-}
-
 pub(crate) async fn run(command: JobCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
     match command {
         JobCommand::Run(run) => run::run(run, session, output).await,
@@ -134,21 +115,4 @@ pub(crate) async fn run(command: JobCommand, session: &Session, output: &Output)
         JobCommand::Answer(answer) => question::answer(answer, session, output).await,
         JobCommand::History(which) => history::run(&which, session, output).await,
     }
-}
-
-/// The result for several jobs, each with its id, a text for people and a JSON value. A single job is not wrapped in a
-/// list.
-fn told(jobs: Vec<(JobId, String, Value)>, only_one: bool) -> Document {
-    let mut table = Table::pairs();
-    let (mut rows, mut ids) = (Vec::new(), Vec::new());
-    for (job, words, row) in jobs {
-        table.pair(&job.to_string(), words);
-        ids.push(job.to_string());
-        rows.push(row);
-    }
-    let json = match only_one {
-        true => rows.swap_remove(0),
-        false => Value::Array(rows),
-    };
-    Document { json, table, ids }
 }

@@ -4,7 +4,7 @@
 //! arguments  the command tree          exit, fault  how a command ends
 //! output     table, plain, json, ...   session      profile, client, `last`
 //! job, array, definition, schedule, worker, event, queue, node, cluster, token, profile, backup, config    one module per noun
-//! apply      definition files: reads, checks, compares and writes them
+//! apply      finds definition files, and sends what `quorla-definitions` reads from them
 //! terminal   sessions: attaches to them, replays and lists them
 //! top        the cluster on one screen
 //! local      clusters of real processes on this machine: `dev`, `drill`, `demo`, `bench` and the tests use it
@@ -33,7 +33,7 @@ mod event;
 mod exit;
 mod fault;
 mod figures;
-mod function;
+mod flag;
 mod job;
 mod latencies;
 pub mod local;

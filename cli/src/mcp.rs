@@ -1,4 +1,4 @@
-//! `quorla mcp`, and `/mcp` on a node: connects the MCP server to a cluster and to the reader of definition files.
+//! `quorla mcp`, and `/mcp` on a node: connects the MCP server to a cluster.
 
 use std::sync::Arc;
 
@@ -10,7 +10,6 @@ use quorla_mcp::{Endpoint, Settings};
 use quorla_node::{config::Config, http::ConsoleGate};
 
 use crate::{
-    apply::FILES,
     console::{Forwarded, on_node::Gate},
     exit::Exit,
     fault::Fault,
@@ -39,7 +38,7 @@ fn approval() -> impl TypedValueParser<Value = Approval> {
 }
 
 pub(crate) async fn run(arguments: &Mcp, session: &Session) -> Result<Exit, Fault> {
-    let settings = Settings { is_read_only: arguments.read_only, approval: arguments.approval, files: FILES };
+    let settings = Settings { is_read_only: arguments.read_only, approval: arguments.approval };
     let cluster = Arc::new(Forwarded(session.connect().await?.client));
     let mut stop = Stop::or_hangup()?;
     tokio::select! {
@@ -54,9 +53,5 @@ pub(crate) async fn run(arguments: &Mcp, session: &Session) -> Result<Exit, Faul
 /// The route `/mcp` of a node.
 pub(crate) fn routes(config: &Config, gate: ConsoleGate) -> Router {
     let endpoint = Endpoint { origins: config.mcp.origins.clone(), body_bytes_max: config.http.body_bytes_max };
-    quorla_mcp::router(
-        Gate(gate),
-        Settings { is_read_only: false, approval: config.mcp.approval, files: FILES },
-        endpoint,
-    )
+    quorla_mcp::router(Gate(gate), Settings { is_read_only: false, approval: config.mcp.approval }, endpoint)
 }

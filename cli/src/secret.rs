@@ -9,7 +9,7 @@ use quorla_client::{SecretChanged, SecretView, check_secret_name};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job;
+use crate::flag::key;
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 
@@ -37,7 +37,7 @@ struct Named {
     #[arg(value_name = "NAME")]
     name: String,
     /// Idempotency key: a command that is repeated with the same key takes effect once
-    #[arg(long, value_name = "KEY", value_parser = job::key())]
+    #[arg(long, value_name = "KEY", value_parser = key())]
     idempotency_key: Option<String>,
 }
 

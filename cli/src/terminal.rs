@@ -8,8 +8,7 @@ pub(crate) mod replay;
 
 use clap::Args;
 use quorla_client::Tty;
-
-use crate::job::span_ms;
+use quorla_definitions::value::span_ms;
 
 /// The flags that make a job a session.
 #[derive(Debug, Default, Args)]

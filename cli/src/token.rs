@@ -3,11 +3,11 @@
 use clap::{Args, Subcommand, ValueEnum};
 use quorla_client::words::who;
 use quorla_client::{Token, TokenLimits, TokenOptions, TokenRole, TokenTerms, TokenView};
+use quorla_definitions::value::{bytes, span_ms};
 use serde_json::json;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{bytes, span_ms};
 use crate::number::between;
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
@@ -59,7 +59,7 @@ pub(crate) struct Create {
     /// Let it have at most this many jobs and tasks that have not ended
     #[arg(long, value_name = "N", value_parser = between(1, u64::MAX))]
     live_jobs_max: Option<u64>,
-    /// Let those jobs take at most this much of the ledger, such as 64MiB
+    /// Let those jobs use at most this much of the cluster's storage, such as 64MiB
     #[arg(long, value_name = "SIZE", value_parser = bytes)]
     live_bytes_max: Option<u64>,
 }
@@ -70,7 +70,7 @@ enum Role {
     Viewer,
     /// Manage jobs, arrays and queues, and view nodes
     Client,
-    /// The same, and run functions as a worker, which sees the input of all callers
+    /// Client permissions; also run functions as a worker, which sees the input of all callers
     Worker,
     /// Client and viewer permissions; also drain and label nodes, and transfer leadership
     Operator,

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use clap::Args;
+use quorla_definitions::value::span_ms;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::span_ms;
 use crate::output::Output;
 
 const WATCH_MS_MIN: u64 = 10;

@@ -2,10 +2,10 @@
 
 use clap::Subcommand;
 use quorla_client::WorkerView;
+use quorla_definitions::value::function_name;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::function::named;
 use crate::output::{Document, Output, Table, json, printed, span};
 use crate::session::Session;
 use crate::watch::Watch;
@@ -51,7 +51,7 @@ pub(crate) fn rows(workers: &[WorkerView], now_ms: u64) -> Table {
             worker.node.clone(),
             format!("{}/{}", worker.running, worker.slots),
             span(now_ms.saturating_sub(worker.since_ms)),
-            worker.functions.iter().map(named).collect::<Vec<_>>().join(", "),
+            worker.functions.iter().map(function_name).collect::<Vec<_>>().join(", "),
         ]);
     }
     table

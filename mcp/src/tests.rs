@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use quorla_client::{Approval, ErrorBody, ErrorCode, JobRequest, Reply, Request, Submitted, TokenRole, Welcome};
+use quorla_client::{Approval, ErrorBody, ErrorCode, Reply, Request, Submitted, TokenRole, Welcome};
 use quorla_console::Cluster;
 use serde_json::{Value, json};
 

@@ -90,7 +90,7 @@ async fn work_of_a_dead_node_without_a_ledger_runs_elsewhere() {
     let job = trial.client.submit(bound(gate.job())).await.unwrap().job_id;
     eventually_holds("it runs there", async || gate.began().len() == 1).await;
     let refused = told_there(&trial, worker, "reset-admin-token").await;
-    assert!(refused.contains("on a machine whose node votes"), "{refused}");
+    assert!(refused.contains("on the machine of a voter"), "{refused}");
     trial.node(worker).kill().await.unwrap();
     let refused = told_there(&trial, worker, "recover").await;
     assert!(refused.contains("holds no ledger"), "{refused}");

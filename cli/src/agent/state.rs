@@ -5,7 +5,8 @@ use clap::Args;
 use super::{Named, document};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job;
+use crate::flag::key;
+use crate::job::outcome::print_result;
 use crate::number::whole;
 use crate::output::{Output, printed};
 use crate::session::Session;
@@ -13,8 +14,8 @@ use crate::session::Session;
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla agent state chat/ann\n  quorla agent state chat/ann 7 > ann.json\n\n\
     `quorla agent info` lists the versions that are kept.";
 pub(super) const RESET_EXAMPLES: &str = "Example:\n  quorla agent reset chat/ann\n\n\
-    The earlier versions stay, and `quorla agent rollback` brings one back. Reset an agent again to remove them, too. A call \
-    that runs or waits for a step keeps the state in use: cancel it, or wait for its end.";
+    The earlier versions stay, and `quorla agent rollback` brings one back. Reset an agent again to remove them, too. \
+    The state can't be reset while a call runs or waits for a step: cancel the call, or wait until it ends.";
 pub(super) const ROLLBACK_EXAMPLES: &str = "Example:\n  quorla agent rollback chat/ann 7";
 
 #[derive(Debug, Args)]
@@ -31,7 +32,7 @@ pub(crate) struct Reset {
     #[command(flatten)]
     named: Named,
     /// Idempotency key: a command that is repeated with the same key takes effect once
-    #[arg(long, value_name = "KEY", value_parser = job::key())]
+    #[arg(long, value_name = "KEY", value_parser = key())]
     idempotency_key: Option<String>,
 }
 
@@ -48,8 +49,8 @@ pub(super) async fn show(state: State, session: &Session, output: &Output) -> Re
     let client = session.connect().await?.client;
     let view = client.agent_state(state.named.key(), state.number).await?;
     match view.state {
-        Some(state) => job::call::print(&state, output)?,
-        None => output.say("quorla: this agent remembers nothing"),
+        Some(state) => print_result(&state, output)?,
+        None => output.say("quorla: this agent has no state"),
     }
     Ok(Exit::OK)
 }

@@ -7,10 +7,8 @@ use std::path::{Path, PathBuf};
 use quorla_client::codec::encode_body;
 use quorla_client::limits::{APPLY_BYTES_MAX, DEFINITION_FILE_BYTES_MAX, DEFINITIONS_MAX};
 use quorla_client::{Definition, Error, ErrorBody};
+use quorla_definitions::{Format, Mistake, Parsed, read_definition};
 
-use super::mistake::Mistake;
-use super::read::{self, Parsed};
-use super::syntax::Format;
 use super::{abridged, progress};
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -43,7 +41,7 @@ pub(super) fn read_all(arguments: &[PathBuf], output: &Output) -> Result<Vec<Fil
                     Err(name_place.wrong(format!("{other} defines {} too; rename or remove one", definition.name)))
                 }
             };
-        match read::definition(&saved, Format::of_path(path)).and_then(unique) {
+        match read_definition(&saved, Format::of_path(path)).and_then(unique) {
             Ok(definition) => {
                 bytes += encode_body(&definition).expect("the check of a definition encodes it").len();
                 files.push(File { name, definition });

@@ -1,58 +1,75 @@
-//! Tests of definition files, from their bytes to the definition and back.
+//! What the command line adds to definition files: directories, warnings, and flags that mean the same as keys.
 
-mod meaning;
-mod mistakes;
-mod random;
-
+use clap::{Args as _, FromArgMatches as _};
 use quorla_client::Definition;
+use quorla_definitions::read_definition;
 
-use super::read::{self, STEP_KEYS, TOP_KEYS};
-use super::{EXAMPLES, keys, trigger};
-
-const NIGHTLY: &str = include_str!("../../../tests/cluster/apply/nightly.toml");
-const BUILD: &str = include_str!("../../../tests/cluster/apply/build.toml");
-const REFERENCE: &str = include_str!("../../../docs/DEFINITION_FILES.md");
+use super::{EXAMPLES, files, relative_program};
+use crate::job::request::RequestFlags;
+use crate::output::Output;
 
 #[track_caller]
 fn accepted(text: &str) -> Definition {
-    read::definition(text.as_bytes(), None).unwrap_or_else(|mistake| panic!("{mistake}\n{text}")).definition
-}
-
-/// The code blocks of a page that are in this language.
-fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
-    page.split("```").skip(1).step_by(2).filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
+    read_definition(text.as_bytes(), None).unwrap_or_else(|mistake| panic!("{mistake}\n{text}")).definition
 }
 
 #[test]
-fn the_examples_of_the_docs_and_the_help_are_accepted() {
-    let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/DEFINITIONS.md")).unwrap();
-    let of_manual = blocks(&manual, "toml").into_iter().filter(|block| block.starts_with("name =")).collect();
-    let of_help = EXAMPLES.split("\n\n").filter_map(|part| Some(&part[part.find("  name =")?..])).collect();
-    let of_reference = ["toml", "yaml", "json"].map(|language| blocks(REFERENCE, language));
-    for examples in of_reference.into_iter().chain([of_manual, of_help]) {
-        assert!(!examples.is_empty());
-        examples.into_iter().for_each(|example| drop(accepted(example)));
-    }
+fn the_example_of_the_help_is_accepted() {
+    let example = EXAMPLES.split("\n\n").find_map(|part| Some(&part[part.find("  name =")?..])).unwrap();
+    assert_eq!(accepted(example).steps.len(), 3);
 }
 
+/// A new flag fails this test until it is a key too.
 #[test]
-fn the_reference_names_every_key() {
-    for key in keys::all().chain(TOP_KEYS).chain(STEP_KEYS).chain(trigger::KINDS).chain(trigger::OF_SCHEDULES) {
-        assert!(REFERENCE.contains(&format!("`{key}`")), "docs/DEFINITION_FILES.md lacks `{key}`");
-    }
-}
-
-#[test]
-fn each_example_in_the_table_of_keys_changes_the_job() {
-    let (_, section) = REFERENCE.split_once("\n## Keys of a job").unwrap();
-    let rows: Vec<Vec<&str>> =
-        section.lines().filter(|line| line.starts_with("| `")).map(|row| row.split('|').collect()).collect();
-    assert!(rows.len() > 20);
-    for cells in rows {
-        for key in cells[1].split('`').skip(1).step_by(2) {
-            let program = if ["command", "function"].contains(&key) { "" } else { "command = ['true']" };
-            let text = format!("name = 'a'\n{program}\n{key} = {}", cells[2].trim_matches([' ', '`']));
-            assert_ne!(accepted(&text), accepted("name = 'a'\ncommand = ['true']"), "{key}");
+fn each_flag_of_a_job_is_a_key_with_the_same_meaning() {
+    let values = ["7", "7s", "7KiB", "7MiB", "0.25", "/srv", "never", "usr1", "gpu=2", "https://example.com/"];
+    let flags = RequestFlags::augment_args(clap::Command::new("submit"));
+    let names = flags.get_arguments().filter_map(clap::Arg::get_long);
+    for flag in names.filter(|flag| !["name", "delay", "idempotency-key"].contains(flag)) {
+        let job_with = |value: &str| {
+            let matches = flags.clone().try_get_matches_from(["submit", &format!("--{flag}"), value]).ok()?;
+            let job = RequestFlags::from_arg_matches(&matches).unwrap().request(vec!["true".into()], 0).ok()?;
+            job.check().is_ok().then_some(job)
+        };
+        let is_table = ["env", "label", "secret", "resource"].contains(&flag);
+        let fitting: &[&str] = match flag {
+            "working-directory" => &["/srv"],
+            _ if is_table => &["gpu=2"],
+            _ => &values,
+        };
+        let jobs: Vec<_> = fitting.iter().filter_map(|value| Some((*value, job_with(value)?))).collect();
+        assert!(!jobs.is_empty(), "--{flag} accepts none of the values");
+        for (value, job) in jobs {
+            let value = if is_table { "{gpu: 2}" } else { value };
+            let text = format!("name: a\ncommand: [true]\n{}: {value}", flag.replace('-', "_"));
+            assert_eq!(accepted(&text).job, job, "{text}");
         }
     }
+}
+
+#[test]
+fn a_relative_program_without_a_directory_gets_a_warning() {
+    let warns = |keys: &str| relative_program(&accepted(&format!("name: a\n{keys}"))).is_some();
+    assert!(warns("command: [./x]") && warns("steps: [{name: b, command: [bin/x]}]"));
+    assert!(!warns("command: [x]") && !warns("command: [./x]\nworking_directory: /srv"));
+}
+
+#[test]
+fn each_wrong_file_of_a_directory_is_reported() {
+    let directory = tempfile::tempdir().unwrap();
+    let save = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
+    let read_all = || files::read_all(&[directory.path().to_owned()], &Output::new(None));
+    save("README.md", "not a definition");
+    save(".hidden.toml", "not a definition");
+    std::fs::create_dir(directory.path().join("below.toml")).unwrap();
+    assert!(read_all().unwrap_err().message.contains("has no .toml"));
+    save("2.YML", "name: b\ncommand: [x]");
+    save("1.toml", "name = 'a'\ncommand = ['x']");
+    assert_eq!(read_all().unwrap().iter().map(|file| &file.definition.name).collect::<Vec<_>>(), ["a", "b"]);
+    save("3.yaml", "command: [y]\nname: a");
+    save("4.json", "{\"nme\": \"c\"}");
+    let details = read_all().unwrap_err().details.join("\n").replace(&format!("{}/", directory.path().display()), "");
+    let expected = "3.yaml: line 2: name: 1.toml defines a too; rename or remove one\n\
+        4.json: line 1: nme: unknown key; did you mean `name`?";
+    assert_eq!(details, expected);
 }

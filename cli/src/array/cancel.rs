@@ -6,7 +6,7 @@ use serde_json::json;
 use super::counted;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::key;
+use crate::flag::key;
 use crate::output::{Document, Output, Table, printed};
 use crate::session::Session;
 

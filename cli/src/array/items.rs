@@ -1,4 +1,4 @@
-//! Which tasks an array has: a range of indices, or the lines of a file.
+//! Reads the items of an array from the lines of a file.
 //!
 //! File names may contain line feeds. `find -print0` and `--null` keep such names whole.
 
@@ -9,36 +9,8 @@ use quorla_client::TaskItems;
 use quorla_client::limits::{ARRAY_TASKS_MAX, ITEMS_BYTES_MAX};
 use quorla_client::text;
 
-use super::counted;
 use crate::exit::Exit;
 use crate::fault::Fault;
-
-/// Reads `0-99`. A single number is refused, because it could be meant as a count or as an index.
-pub(crate) fn range(text: &str) -> Result<(u32, u32), String> {
-    let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let index = |text: &str| {
-        text.trim().parse::<u32>().map_err(|_| format!("{text:?} is not an index; write a range such as 0-99"))
-    };
-    let (first, last) = (index(first)?, index(last)?);
-    if !text.contains('-') {
-        return Err(both_meanings(last));
-    }
-    if first > last {
-        return Err(format!("{first} is above {last}; write {last}-{first}"));
-    }
-    if last >= ARRAY_TASKS_MAX {
-        return Err(format!("indices must be below {ARRAY_TASKS_MAX}"));
-    }
-    Ok((first, last))
-}
-
-fn both_meanings(number: u32) -> String {
-    let alone = format!("{number}-{number} for index {number} alone");
-    match number.checked_sub(1) {
-        Some(last) => format!("write 0-{last} for {}, or {alone}", counted(number.into())),
-        None => format!("write {alone}"),
-    }
-}
 
 /// What ends each item of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,26 +92,6 @@ fn too_many(name: &str) -> Fault {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn ranges_are_read_and_wrong_ones_explained() {
-        assert_eq!(range("0-9999"), Ok((0, 9_999)));
-        assert_eq!(range("7-7"), Ok((7, 7)));
-        assert!(range("9-3").unwrap_err().contains("3-9"));
-        assert!(range("0-1000000").unwrap_err().contains("below 1000000"));
-        assert!(range("a-b").is_err());
-    }
-
-    #[test]
-    fn one_number_is_neither_a_count_nor_an_index() {
-        for (number, meanings) in [
-            ("10", "write 0-9 for 10 tasks, or 10-10 for index 10 alone"),
-            ("1", "write 0-0 for 1 task, or 1-1 for index 1 alone"),
-            ("0", "write 0-0 for index 0 alone"),
-        ] {
-            assert_eq!(range(number).unwrap_err(), meanings);
-        }
-    }
 
     #[test]
     fn lines_are_items_and_empty_ones_are_none() {

@@ -5,12 +5,15 @@ use std::path::PathBuf;
 
 use clap::Args;
 use quorla_client::{ArrayRequest, Error, TaskItems};
+use quorla_definitions::value::range;
 use serde_json::json;
 
 use super::{counted, items, wait};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{AfterFlags, RequestFlags, advice};
+use crate::job::advice;
+use crate::job::after::AfterFlags;
+use crate::job::request::RequestFlags;
 use crate::number::between;
 use crate::output::{Document, Output, Table, printed};
 use crate::session::Session;
@@ -32,7 +35,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla array submit --tasks 0-99
 #[derive(Debug, Args)]
 pub(crate) struct Submit {
     /// Run a task for each index of this range
-    #[arg(long, value_name = "FIRST-LAST", value_parser = items::range, required_unless_present = "from_file",
+    #[arg(long, value_name = "FIRST-LAST", value_parser = range, required_unless_present = "from_file",
           conflicts_with = "from_file")]
     tasks: Option<(u32, u32)>,
     /// Run a task for each line of this file; `-` reads standard input
@@ -70,7 +73,9 @@ pub(super) async fn run(arguments: Submit, session: &Session, output: &Output) -
         (None, None) => return Err(Fault::usage("submit an array: name its tasks with --tasks or --from-file")),
     };
     if matches!(tasks, TaskItems::Items(_)) && !command.iter().any(|word| word.contains(PLACEHOLDER)) {
-        output.say(format!("quorla: the command has no {PLACEHOLDER}: the tasks of all lines run the same command"));
+        output.say(format!(
+            "quorla: the command has no {PLACEHOLDER}: every task runs the same command, without its line"
+        ));
     }
     let count = match &tasks {
         TaskItems::Range(first, last) => u64::from(last - first) + 1,

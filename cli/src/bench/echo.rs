@@ -7,6 +7,7 @@ use clap::Args;
 use quorla_client::limits::RESULT_BYTES_MAX;
 use quorla_client::worker::{Failure, Job};
 use quorla_client::{Client, JobRequest};
+use quorla_definitions::value::bytes;
 use sha2::{Digest as _, Sha256};
 
 use super::Paced;
@@ -15,7 +16,6 @@ use super::load::Came;
 use super::measured::Measured;
 use crate::fault::Fault;
 use crate::figures::Amount;
-use crate::job::bytes;
 use crate::local::Cluster;
 use crate::output::Output;
 

@@ -2,12 +2,12 @@
 
 use clap::Args;
 use quorla_client::{Client, Entry, Error, Options, TokenRole, TokenTerms};
+use quorla_definitions::value::span_ms;
 use quorla_node::config::Config;
 
 use crate::configured::Configured;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::span_ms;
 use crate::local::{Ready, credentials};
 use crate::output::Output;
 use crate::session::{Connected, Session};
@@ -79,7 +79,9 @@ fn not_reached(config: &Config, error: Error) -> Fault {
             fault.hint(format!("Check that the node {name} runs on this machine, with this configuration."))
         }
         // Only nodes with the ledger accept their own keys from their machine.
-        Exit::DENIED => fault.hint(format!("Run it on a machine whose node votes; {name} seems to hold no ledger.")),
+        Exit::DENIED => {
+            fault.hint(format!("Run it on the machine of a voter; {name} does not seem to store the cluster's data."))
+        }
         _ => fault,
     }
 }

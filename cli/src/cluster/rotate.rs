@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use clap::Args;
 use quorla_client::{AuthorityView, Client, NodeRole, RootState};
+use quorla_definitions::value::span_ms;
 
 use super::authority::{short, show};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{key, span_ms};
+use crate::flag::key;
 use crate::output::{Output, date};
 use crate::session::Session;
 
@@ -30,13 +31,13 @@ const TOKENS: &str = "programs that use QUORLA_TOKEN need new tokens, created af
 
 #[derive(Debug, Args)]
 pub(crate) struct Rotate {
-    /// How long the old root stays trusted after the new one has begun to sign
+    /// How long the old root stays trusted after the new one starts to sign certificates
     #[arg(long, default_value = "24h", value_parser = overlap_ms, value_name = "DURATION")]
     overlap: u64,
     /// Show the current state and the nodes that the rotation would wait for, and change nothing
     #[arg(long, conflicts_with_all = ["abort", "no_wait"])]
     dry_run: bool,
-    /// Cancel the rotation; possible until the new root begins to sign
+    /// Cancel the rotation; possible until the new root starts to sign certificates
     #[arg(long)]
     abort: bool,
     /// Do not wait until all nodes have certificates of the new root
@@ -69,7 +70,8 @@ async fn tell_absent(client: &Client, output: &Output) -> Result<(), Fault> {
     let nodes = client.nodes().await?;
     for node in nodes.iter().filter(|node| node.role == NodeRole::Gone) {
         output.say(format!(
-            "{} is gone: the rotation waits for it only if it votes, and it must come back while the old root is trusted",
+            "{} is gone: the rotation waits for it only if it is a voter, and it must come back while the old \
+             root is trusted",
             node.name
         ));
     }
@@ -103,7 +105,7 @@ fn stage(view: &AuthorityView) -> Option<String> {
     let staged = view.roots.iter().find(|root| root.state == RootState::Staged);
     match (staged, waits.is_empty()) {
         (None, true) => None,
-        (Some(root), true) => Some(format!("the root {} is about to sign", short(&root.fingerprint))),
+        (Some(root), true) => Some(format!("the root {} is about to become active", short(&root.fingerprint))),
         (_, false) => Some(format!("waiting: {}", waits.join("; "))),
     }
 }
@@ -138,7 +140,7 @@ mod tests {
         let retiring = [RootState::Retiring, RootState::Active];
         for (view, expected) in [
             (view(&staged, Some("is slow")), Some("waiting: n1 is slow")),
-            (view(&staged, None), Some("the root ffffffffffffffff is about to sign")),
+            (view(&staged, None), Some("the root ffffffffffffffff is about to become active")),
             (view(&retiring, Some("is slow")), Some("waiting: n1 is slow")),
             (view(&retiring, None), None),
             (view(&[RootState::Active], None), None),

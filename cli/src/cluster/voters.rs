@@ -10,7 +10,7 @@ use super::members::{document, is_working_voter, warn_if_changing};
 use crate::dev::voters;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::key;
+use crate::flag::key;
 use crate::output::{Document, Output, Table, printed};
 use crate::session::Session;
 

@@ -6,14 +6,14 @@ use quorla_client::{Client, DefinitionChange};
 use super::list::add_state;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::key;
+use crate::flag::key;
 use crate::number::whole;
 use crate::output::{Document, Output, Table, json, printed};
 use crate::session::Session;
 
 pub(super) const PAUSE_EXAMPLES: &str = "Example:\n  quorla definition pause nightly --reason 'the database is down'\n\n\
-    Existing runs continue. Due times, webhooks and events during the pause are not made up later. To keep them for later, \
-    pause the queue of the definition instead: `quorla queue pause`.";
+    Existing runs continue. Scheduled runs, webhooks and events during the pause are skipped, and do not run later. To \
+    keep them for later, pause the queue of the definition instead: `quorla queue pause`.";
 pub(super) const ROLLBACK_EXAMPLES: &str = "Examples:\n  quorla definition rollback nightly\n  \
     quorla definition rollback nightly 2 --dry-run\n\n\
     The earlier version is stored again with a new number, so a second rollback without a number undoes the first. \

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 
 use clap::Args;
 use quorla_client::words::who;
-use quorla_client::{Cause, DefinitionHistory, DefinitionNote, Noted, RunSummary};
+use quorla_client::{DefinitionHistory, DefinitionNote, Noted, RunSummary};
 use serde::Serialize;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{state, took};
+use crate::job::rows::{cause, state, took};
 use crate::number::between;
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
@@ -49,20 +49,6 @@ pub(super) async fn run(arguments: &History, session: &Session, output: &Output)
         output.say("there are more: raise --limit");
     }
     Ok(Exit::OK)
-}
-
-/// What started a run.
-pub(crate) fn cause(cause: &Cause) -> String {
-    match cause {
-        Cause::Manual => "by hand".to_owned(),
-        Cause::Schedule { due_ms } => format!("schedule, due {}", date(*due_ms)),
-        Cause::Event(name) => format!("event {name}"),
-        Cause::Hook { delivery, event } => {
-            let event = event.as_ref().map_or_else(String::new, |event| format!(" {event}"));
-            let delivery = delivery.as_ref().map_or_else(String::new, |id| format!(", delivery {id}"));
-            format!("hook{event}{delivery}")
-        }
-    }
 }
 
 fn document(history: &DefinitionHistory, limit: usize) -> Document {

@@ -4,7 +4,7 @@ use quorla_client::{DefinitionSummary, Times, Trigger};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::state;
+use crate::job::rows::state;
 use crate::output::{Document, Output, Table, ago, date, json, printed, span};
 use crate::session::Session;
 

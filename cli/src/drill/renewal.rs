@@ -10,12 +10,12 @@ use clap::Args;
 use futures::future::try_join_all;
 use quorla_client::clock::{Stopwatch, wall_ms};
 use quorla_client::{Client, JobRequest};
+use quorla_definitions::value::span_ms;
 
 use super::probe::Probe;
 use super::soak::Load;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::span_ms;
 use crate::local::{Cluster, NODES_MAX, Settings};
 use crate::number::between;
 use crate::output::{Output, span};

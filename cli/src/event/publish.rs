@@ -5,15 +5,16 @@ use quorla_client::{EventPublished, PublishTerms};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{input, key};
+use crate::flag::key;
+use crate::job::input;
 use crate::output::{Document, Output, Table, json};
 use crate::session::Session;
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla event publish orders '{\"order\": 7}'\n  \
     quorla event publish orders @order.json --idempotency-key order-7\n\n\
-    Each definition with `on = { event = \"orders\" }` gets a run with this input. An event without readers is not stored. \
-    Inside a job, the event does not start the job's own definition. `quorla job retry --definition NAME` delivers failed \
-    events again to one reader.\n\n\
+    Each definition with `on = { event = \"orders\" }` gets a run with this input. An event without subscribers is not \
+    stored. Inside a job, the event does not start the job's own definition. `quorla job retry --definition NAME` \
+    delivers failed events again to one subscriber.\n\n\
     If the output is not a terminal and no format was chosen, it is only the ids of the runs.";
 
 #[derive(Debug, Args)]

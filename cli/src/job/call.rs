@@ -1,16 +1,16 @@
 //! `quorla call`: calls a function of a worker. Input and result are JSON.
 
 use clap::Args;
-use quorla_client::plain::Plain;
-use quorla_client::{Function, JobRequest, Payload};
-use serde_json::Value;
+use quorla_client::{Function, JobRequest};
+use quorla_definitions::value::function;
 
+use super::each::told;
+use super::outcome::own_failure;
 use super::request::{PatienceFlags, TermFlags};
-use super::run::{Shows, own_failure, see_through};
-use super::{input, submit, told};
+use super::run::{Shows, see_through};
+use super::{input, submit};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::function::function;
 use crate::output::{Output, printed};
 use crate::session::{Connected, Session};
 
@@ -76,15 +76,6 @@ pub(crate) fn of(function: Function, input: Vec<u8>) -> JobRequest {
 /// Checks that the input of a function is JSON.
 pub(super) fn well_formed(input: Vec<u8>) -> Result<Vec<u8>, Fault> {
     input::checked_json(ATTEMPT, &input)
-}
-
-/// Prints a result: formatted on a terminal, unchanged otherwise.
-pub(crate) fn print(result: &Payload, output: &Output) -> Result<(), Fault> {
-    if !output.on_screen() {
-        return output.raw(result.as_bytes());
-    }
-    let laid_out = serde_json::from_slice::<Value>(result.as_bytes()).map(|json| format!("{json:#}").into_bytes());
-    output.line(Plain::default().text(laid_out.as_deref().unwrap_or(result.as_bytes())))
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@ use clap::Args;
 use quorla_client::{Client, JobId, JobState};
 
 use super::each::{Changed, change_each};
-use super::key;
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::flag::key;
 use crate::output::{Output, json};
 use crate::session::Session;
 

@@ -1,12 +1,11 @@
-//! Applies a change to each job that a command names.
+//! Applies a change to each job that a command names, and shows the results for several jobs.
 
 use quorla_client::{Client, Error, JobId};
 use serde_json::Value;
 
-use super::told;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::output::Output;
+use crate::output::{Document, Output, Table};
 use crate::session::Session;
 
 /// The result for one job: its id, a text for people and a JSON value.
@@ -37,4 +36,21 @@ pub(super) async fn change_each(
         output.document(&told(done, found.len() == 1))?;
     }
     Fault::of_many(attempt, found.len(), failed).map_or(Ok(Exit::OK), Err)
+}
+
+/// The result for several jobs, each with its id, a text for people and a JSON value. A single job is not wrapped in a
+/// list.
+pub(super) fn told(jobs: Vec<(JobId, String, Value)>, only_one: bool) -> Document {
+    let mut table = Table::pairs();
+    let (mut rows, mut ids) = (Vec::new(), Vec::new());
+    for (job, words, row) in jobs {
+        table.pair(&job.to_string(), words);
+        ids.push(job.to_string());
+        rows.push(row);
+    }
+    let json = match only_one {
+        true => rows.swap_remove(0),
+        false => Value::Array(rows),
+    };
+    Document { json, table, ids }
 }

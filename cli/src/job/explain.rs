@@ -1,12 +1,13 @@
 //! `quorla job explain`: why a job does not run yet, where it runs, or how it ended.
 
 use quorla_client::JobExplanation;
+use quorla_definitions::value::function_name;
 
 use super::show::{describe, held};
-use super::{Which, tree};
+use super::tree;
+use super::which::Which;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::function::named;
 use crate::output::{Document, Output, Table, ago, date, json, span};
 use crate::session::Session;
 
@@ -34,7 +35,7 @@ fn summary(explanation: &JobExplanation) -> Table {
     let mut table = Table::pairs();
     table.pair("id", job.id);
     table.pair("name", &job.name);
-    table.maybe("function", job.function.as_ref().map(named));
+    table.maybe("function", job.function.as_ref().map(function_name));
     table.pair("state", job.state);
     table.pair("why", &explanation.why);
     table.maybe("since", explanation.since_ms.map(|ms| format!("{}, {}", date(ms), ago(ms, *now_ms))));

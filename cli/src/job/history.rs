@@ -3,8 +3,8 @@
 use quorla_client::{EventView, JobHistory, NotificationState, NotificationView};
 use serde_json::Value;
 
-use super::Which;
 use super::show::describe;
+use super::which::Which;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, date, json, printed, span};
@@ -59,7 +59,7 @@ fn add_notification(table: &mut Table, notification: &NotificationView) {
     }
     let state = match notification.state {
         NotificationState::Delivered => return,
-        NotificationState::Pending => "the next try is due",
+        NotificationState::Pending => "the next try is scheduled",
         NotificationState::Abandoned => "abandoned: all tries have failed",
         NotificationState::Dropped => "dropped: too many notifications were pending",
     };

@@ -2,8 +2,8 @@
 
 use clap::Args;
 use quorla_client::JobRequest;
+use quorla_definitions::value::{bytes, cpu_milli, memory_bytes};
 
-use super::duration::{bytes, cpu_milli, memory_bytes};
 use crate::number::whole;
 
 /// Limits that the kernel enforces while the job runs. The first three apply to all processes of the job together.

@@ -4,11 +4,11 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use quorla_client::{Client, JobPage, JobState, ListOrder, ListQuery, ReadLevel};
 
-use super::duration::label;
 use super::moment::Moment;
 use super::{question, rows, stuck};
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::flag::label;
 use crate::number::between;
 use crate::output::{Output, printed};
 use crate::session::Session;
@@ -52,10 +52,10 @@ pub(crate) struct List {
     /// Only jobs whose latest attempt is or was on this node
     #[arg(long, value_name = "NODE")]
     node: Option<String>,
-    /// Only questions that wait for an answer; `quorla job answer` gives it
+    /// Only questions that wait for an answer; answer them with `quorla job answer`
     #[arg(long, conflicts_with_all = ["state", "array"])]
     questions: bool,
-    /// Only what can't continue until a person acts, grouped by reason
+    /// Only jobs that can't continue until a person acts, grouped by reason
     #[arg(long, conflicts_with_all =
         ["state", "queue", "name", "label", "since", "until", "node", "questions", "oldest", "limit", "cursor", "array"])]
     stuck: bool,

@@ -9,10 +9,11 @@ use quorla_client::{
     OutputStream,
 };
 
-use super::Which;
 use super::moment::Moment;
+use super::outcome::KEEP_MORE;
 use super::printing::{Last, Look, Printer};
 use super::waiting::saying_why;
+use super::which::Which;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::number::{between, whole};
@@ -27,10 +28,6 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job logs last\n  quorla j
     the end of the output, which is recorded with the job.\n\n\
     For a run of a definition, the steps are printed one after another, and the flags apply to each. RUN/STEP names one \
     step, and RUN/STEP/INDEX one of its tasks.";
-
-/// What to try if output is missing.
-pub(crate) const KEEP_MORE: &str =
-    "Let the job write to a file, or let nodes keep more output of each job: limits.output_per_job in cluster.toml.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Logs {

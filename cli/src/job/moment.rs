@@ -1,6 +1,7 @@
 //! Reads times from flags such as `--since`: a date, or an age.
 
-use super::duration::span_ms;
+use quorla_definitions::value::span_ms;
+
 use crate::output::moment_ms;
 
 /// A time, absolute or relative to now.

@@ -6,9 +6,10 @@ use clap::Args;
 use quorla_client::{
     AWAKE, Client, Error, JobId, JobPhase, JobState, JobView, ListQuery, Question, Steps, words::shell_words,
 };
+use quorla_definitions::value::span_ms;
 use serde_json::json;
 
-use super::{input, run::own_failure, span_ms};
+use super::{input, outcome::own_failure};
 use crate::{
     exit::Exit,
     fault::Fault,
@@ -20,7 +21,8 @@ pub(crate) const ASK_EXAMPLES: &str = "Examples, for a script that runs as a job
     answer=$(quorla ask 'Deploy version 2?' --answer yes --answer no --within 2h --otherwise no)\n  \
     quorla step diff -- git diff | quorla ask 'Merge this?' --stdin --by alice\n\n\
     `quorla job list --questions` shows all open questions, and `quorla job answer` answers one. While the script waits, \
-    it is stopped and needs no slot. Then it begins again from the top, and gets the answer at once. See `quorla step --help`.\n\n\
+    it is stopped and needs no slot. Then it restarts from the top, and gets the answer at once. See `quorla step \
+    --help`.\n\n\
     Exit codes: 0 answered, 124 nobody answered in time, 125 this command failed.";
 
 pub(super) const ANSWER_EXAMPLES: &str = "Examples:\n  quorla job answer 3f2k yes\n  quorla job answer release no\n\n\
@@ -31,16 +33,16 @@ const LOOK_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
 pub(crate) struct Ask {
-    /// Question; the same text again is the same question
+    /// Question; asking the same text again returns the same answer
     #[arg(value_name = "QUESTION")]
     text: String,
     /// Allowed answer; repeatable [default: any answer]
     #[arg(long = "answer", value_name = "ANSWER")]
     answers: Vec<String>,
-    /// How long there is time for an answer: 30m, 2d [default: no limit]
+    /// How long to wait for an answer: 30m, 2d [default: no limit]
     #[arg(long, value_parser = span_ms, value_name = "DURATION")]
     within: Option<u64>,
-    /// Answer to use when the time is over [default: the command fails]
+    /// Answer to use when that time has passed [default: the command fails]
     #[arg(long, requires = "within", value_name = "ANSWER")]
     otherwise: Option<String>,
     /// Name of a token whose holder may answer; repeatable [default: everyone who may submit jobs]
@@ -73,7 +75,7 @@ pub(crate) async fn ask(arguments: Ask, output: &Output) -> Result<Exit, Fault> 
             Err(Error::CallFailed { state: JobState::DeadlineExceeded, .. }) => {
                 let message = format!("ask {text:?}: nobody answered in time");
                 return Err(Fault::new(Exit::RUN_DEADLINE, "deadline_exceeded", message)
-                    .hint("--otherwise gives the answer for this case."));
+                    .hint("Use --otherwise to set a default answer."));
             }
             answer => answer?,
         };

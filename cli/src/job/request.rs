@@ -1,19 +1,15 @@
 //! The flags that describe a job, shared by `run`, `submit` and, where they fit a function, `call`.
 
-use std::cmp::Ordering;
-
-use clap::{Args, ValueEnum};
+use clap::Args;
 use quorla_client::{Backoff, Constraint, CountedResources, JobRequest, KillSignal, Restart};
+use quorla_definitions::value::{RESTARTS, SIGNALS, backoff, bytes, cpu_milli, memory_bytes, span_ms};
 
-use super::duration::{bytes, cpu_milli, label, memory_bytes, span_ms, variable};
 use super::here;
 use super::limits::LimitFlags;
 use crate::fault::Fault;
+use crate::flag::{key, label, one_of, variable};
 use crate::number::{between, whole};
 use crate::output::span;
-
-/// Default of `--backoff-max`.
-const BACKOFF_MS_MAX_DEFAULT: u64 = 60_000;
 
 /// All flags of a job that runs a command.
 #[derive(Debug, Args)]
@@ -51,8 +47,8 @@ pub(crate) struct RequestFlags {
     #[command(flatten)]
     patience: PatienceFlags,
     /// Signal that asks the job to stop
-    #[arg(long, value_enum, default_value_t = SignalName::Term, value_name = "SIGNAL")]
-    kill_signal: SignalName,
+    #[arg(long, value_parser = one_of(SIGNALS), default_value = "term", value_name = "SIGNAL")]
+    kill_signal: KillSignal,
     /// Time between that signal and SIGKILL
     #[arg(long, value_parser = span_ms, default_value = "10s", value_name = "DURATION")]
     kill_grace: u64,
@@ -80,7 +76,7 @@ pub(super) struct TermFlags {
     /// Label to find the job by; repeatable
     #[arg(short, long, value_name = "NAME=VALUE", value_parser = label)]
     label: Vec<(String, String)>,
-    /// Post the end of the job to this URL, whose host must be in notify.hosts of the nodes; not for arrays
+    /// Send an HTTP POST to this URL when the job ends; its host must be in notify.hosts of the nodes; not for arrays
     #[arg(long, value_name = "URL")]
     notify: Option<String>,
     /// Idempotency key: the same job with the same key is submitted only once
@@ -102,8 +98,8 @@ pub(super) struct PatienceFlags {
     #[arg(long, value_parser = span_ms, value_name = "DURATION")]
     backoff_max: Option<u64>,
     /// When to run the job again: on-failure, always (a service), or never: it then waits for `quorla job answer` if its node dies
-    #[arg(long, value_enum, default_value_t = RestartName::OnFailure, value_name = "WHEN")]
-    restart: RestartName,
+    #[arg(long, value_parser = one_of(RESTARTS), default_value = "on-failure", value_name = "WHEN")]
+    restart: Restart,
     /// Retry only after this exit code, as `job run` reports it: 124 for a timeout, 137 for SIGKILL; repeatable
     /// [default: retry after every failure]
     #[arg(long, value_name = "CODE", value_parser = between(0, u8::MAX))]
@@ -120,32 +116,6 @@ pub(super) struct PatienceFlags {
     /// Start the job only after this time: 10m
     #[arg(long, value_parser = span_ms, value_name = "DURATION")]
     delay: Option<u64>,
-}
-
-/// Signals by their short names.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub(crate) enum SignalName {
-    Term,
-    Int,
-    Hup,
-    Quit,
-    Usr1,
-    Usr2,
-    Kill,
-}
-
-/// Values of `--restart`.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub(crate) enum RestartName {
-    OnFailure,
-    Always,
-    Never,
-}
-
-/// Reads an idempotency key. An empty one is refused: it is probably an unset variable, and would be the same for all
-/// requests.
-pub(crate) fn key() -> clap::builder::NonEmptyStringValueParser {
-    clap::builder::NonEmptyStringValueParser::new()
 }
 
 fn secret(text: &str) -> Result<(String, String), String> {
@@ -169,7 +139,7 @@ impl RequestFlags {
         for resource in self.resource {
             job.counted_resources = job.counted_resources.and(resource);
         }
-        job.kill_signal = self.kill_signal.into();
+        job.kill_signal = self.kill_signal;
         job.kill_grace_ms = self.kill_grace;
         if let Some(bytes) = self.output_tail {
             job.output_tail_bytes =
@@ -209,8 +179,8 @@ impl TermFlags {
 impl PatienceFlags {
     pub(super) fn apply(self, job: &mut JobRequest, now_ms: u64) -> Result<(), Fault> {
         job.retry.attempts_max = self.attempts;
-        job.restart = self.restart.into();
-        job.retry.backoff = backoff(self.backoff, self.backoff_max)?;
+        job.restart = self.restart;
+        job.retry.backoff = checked_backoff(self.backoff, self.backoff_max)?;
         job.retry.retryable_exit_codes = self.retry_on;
         job.timeouts.attempt_ms = self.attempt_timeout;
         job.timeouts.queue_ms = self.queue_timeout;
@@ -220,58 +190,21 @@ impl PatienceFlags {
     }
 }
 
-/// The backoff from its first and its longest delay.
-pub(crate) fn backoff(base_ms: u64, longest_ms: Option<u64>) -> Result<Backoff, Fault> {
-    let delay_ms_max = longest_ms.unwrap_or(BACKOFF_MS_MAX_DEFAULT.max(base_ms));
-    match base_ms.cmp(&delay_ms_max) {
-        Ordering::Less => Ok(Backoff::Exponential { base_ms, delay_ms_max }),
-        Ordering::Equal => Ok(Backoff::Fixed { delay_ms: base_ms }),
-        Ordering::Greater => {
-            let (first, longest) = (span(base_ms), span(delay_ms_max));
-            let message = format!("submit a job: --backoff-max {longest} is less than --backoff {first}");
-            Err(Fault::usage(message).hint("Raise --backoff-max, or leave it out."))
-        }
-    }
-}
-
-impl From<RestartName> for Restart {
-    fn from(name: RestartName) -> Self {
-        match name {
-            RestartName::OnFailure => Self::OnFailure,
-            RestartName::Always => Self::Always,
-            RestartName::Never => Self::Never,
-        }
-    }
-}
-
-impl From<SignalName> for KillSignal {
-    fn from(name: SignalName) -> Self {
-        match name {
-            SignalName::Term => Self::Term,
-            SignalName::Int => Self::Int,
-            SignalName::Hup => Self::Hup,
-            SignalName::Quit => Self::Quit,
-            SignalName::Usr1 => Self::Usr1,
-            SignalName::Usr2 => Self::Usr2,
-            SignalName::Kill => Self::Kill,
-        }
-    }
+fn checked_backoff(base_ms: u64, longest_ms: Option<u64>) -> Result<Backoff, Fault> {
+    backoff(base_ms, longest_ms).ok_or_else(|| {
+        let longest = span(longest_ms.expect("the default is never too short"));
+        let message = format!("submit a job: --backoff-max {longest} is less than --backoff {}", span(base_ms));
+        Fault::usage(message).hint("Raise --backoff-max, or leave it out.")
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Backoff, backoff};
+    use super::checked_backoff;
 
     #[test]
-    fn a_delay_is_never_shorter_than_asked_for() {
-        for (base_ms, longest_ms, expected) in [
-            (1_000, None, Backoff::Exponential { base_ms: 1_000, delay_ms_max: 60_000 }),
-            (600_000, None, Backoff::Fixed { delay_ms: 600_000 }),
-            (5_000, Some(5_000), Backoff::Fixed { delay_ms: 5_000 }),
-            (5_000, Some(9_000), Backoff::Exponential { base_ms: 5_000, delay_ms_max: 9_000 }),
-        ] {
-            assert_eq!(backoff(base_ms, longest_ms).unwrap(), expected);
-        }
-        assert!(backoff(5_000, Some(4_999)).unwrap_err().message.contains("--backoff-max"));
+    fn a_longest_delay_below_the_first_is_refused_with_both_flags() {
+        let message = checked_backoff(5_000, Some(250)).unwrap_err().message;
+        assert!(message.contains("--backoff-max 250ms is less than --backoff 5"), "{message}");
     }
 }

@@ -4,12 +4,13 @@ use clap::Args;
 use quorla_client::{Client, JobId, JobState, JobView, Payload, RetryTerms};
 use serde_json::{Value, json};
 
-use super::each::Changed;
+use super::each::{Changed, told};
+use super::input;
 use super::list::states;
-use super::wait::until_ended;
-use super::{accepted, input, key, told};
+use super::wait::{accepted, until_ended};
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::flag::key;
 use crate::output::{Output, printed};
 use crate::session::{Connected, Session};
 
@@ -18,8 +19,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job retry last\n  \
     quorla job retry --definition invoice --state failed --dry-run\n\n\
     In a run of a definition, steps and tasks that have succeeded do not run again, unless they wait for one that does, \
     or have `when = \"end\"`. A retry uses the version of the definition that the run had.\n\n\
-    A retry does not wait for other jobs, as --after says for the first run. Jobs that were skipped because of this one \
-    stay skipped: retry them, too, once it has succeeded.";
+    A retry does not wait for the jobs that --after named for the first run. Jobs that were skipped because of this \
+    one stay skipped: retry them, too, once it has succeeded.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Retry {
@@ -35,7 +36,7 @@ pub(crate) struct Retry {
     /// In a run of a definition, also repeat this step and all steps that wait for it
     #[arg(long, value_name = "STEP")]
     from: Option<String>,
-    /// Another input: text or JSON, @FILE, or - for standard input
+    /// Use this input instead: text or JSON, @FILE, or - for standard input
     #[arg(long, value_name = "INPUT", allow_negative_numbers = true, conflicts_with = "definition")]
     input: Option<String>,
     /// Wait until the new jobs have ended; the exit code is that of `quorla job wait`. Ctrl-C leaves them running

@@ -1,9 +1,9 @@
 //! Jobs as rows of a table.
 
-use quorla_client::{AttemptOutcome, JobPage, JobPhase, JobSummary};
+use quorla_client::{AttemptOutcome, Cause, JobPage, JobPhase, JobState, JobSummary};
 use serde_json::json;
 
-use crate::output::{Document, Table, json, span};
+use crate::output::{Document, Table, date, json, span};
 
 /// A page of jobs, in the given order. JSON output also has the cursor of the next page; with JSON lines, each line is
 /// a job.
@@ -39,6 +39,25 @@ pub(crate) fn state(job: &JobSummary) -> String {
         Some(JobPhase::Skipped) => "skipped".to_owned(),
         _ if job.paused => format!("{}, paused", job.state),
         _ => job.state.to_string(),
+    }
+}
+
+/// The state, and for a job that has steps, what it waits for.
+pub(super) fn stands(phase: Option<JobPhase>, state: JobState) -> String {
+    phase.map_or(state.as_str(), JobPhase::describe).to_owned()
+}
+
+/// What started a run.
+pub(crate) fn cause(cause: &Cause) -> String {
+    match cause {
+        Cause::Manual => "by hand".to_owned(),
+        Cause::Schedule { due_ms } => format!("schedule, due {}", date(*due_ms)),
+        Cause::Event(name) => format!("event {name}"),
+        Cause::Hook { delivery, event } => {
+            let event = event.as_ref().map_or_else(String::new, |event| format!(" {event}"));
+            let delivery = delivery.as_ref().map_or_else(String::new, |id| format!(", delivery {id}"));
+            format!("hook{event}{delivery}")
+        }
     }
 }
 

@@ -8,11 +8,11 @@ use futures::StreamExt as _;
 use quorla_client::{Client, Error, ErrorCode, FollowFrom, Followed, JobId, JobRequest, JobState, JobView};
 
 use super::after::AfterFlags;
-use super::logs::KEEP_MORE;
+use super::outcome::{KEEP_MORE, explain_end, own_failure, passes_by_waiting, print_result};
 use super::printing::{Look, Printer};
 use super::request::RequestFlags;
 use super::waiting::{saying_why, with_reason};
-use super::{advice, call, input, show};
+use super::{advice, input, show};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::Output;
@@ -175,9 +175,9 @@ impl Running<'_> {
             return output.document(&document).map(|()| Exit::of_run(job));
         }
         if let (Shows::Result, Some(result)) = (self.shows, &job.result) {
-            call::print(result, output)?;
+            print_result(result, output)?;
         }
-        if let Some(words) = explain(job) {
+        if let Some(words) = explain_end(job) {
             output.say(format!("quorla: job {} {words}", job.id));
         }
         if self.shows == Shows::Output {
@@ -272,29 +272,6 @@ async fn patiently<T>(output: &Output, job: JobId, ask: impl AsyncFn() -> Result
             answer => return answer,
         }
     }
-}
-
-/// The client has already retried before it returns one of these errors.
-pub(crate) const fn passes_by_waiting(error: &Error) -> bool {
-    matches!(error, Error::Unavailable { .. } | Error::NotNow(_) | Error::OutcomeUnknown { .. })
-}
-
-/// Why the job did not succeed. `None` if it ended by itself: its output and exit code are sufficient.
-pub(crate) fn explain(job: &JobView) -> Option<String> {
-    let attempt = job.attempts.last();
-    let by_itself = attempt.is_some_and(|attempt| attempt.exit_code.is_some() && attempt.reason.is_none());
-    if job.state == JobState::Succeeded || (by_itself && job.reason.is_none()) {
-        return None;
-    }
-    let reason = job.reason.clone().or_else(|| attempt.and_then(|attempt| attempt.reason.clone()));
-    Some(match reason {
-        Some(reason) => format!("{}: {reason}", job.state),
-        None => job.state.to_string(),
-    })
-}
-
-pub(super) fn own_failure(fault: Fault) -> Fault {
-    fault.exit(Exit::RUN_FAILED)
 }
 
 #[cfg(test)]

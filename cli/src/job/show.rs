@@ -1,16 +1,14 @@
 //! `quorla job info`.
 
 use quorla_client::words::{shell_words, who};
-use quorla_client::{
-    AttemptOutcome, AttemptView, JobPhase, JobState, JobView, PauseView, Payload, Progress, QuestionView, Usage,
-};
+use quorla_client::{AttemptOutcome, AttemptView, JobView, PauseView, Payload, Progress, QuestionView, Usage};
+use quorla_definitions::value::function_name;
 
-use super::rows::took;
-use super::{Which, terms, tree};
-use crate::definition::cause;
+use super::rows::{cause, stands, took};
+use super::which::Which;
+use super::{terms, tree};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::function::named;
 use crate::output::{Document, Output, Table, date, json, printed, span};
 use crate::session::Session;
 
@@ -35,7 +33,7 @@ pub(super) fn document(job: &JobView) -> Document {
     table.pair("name", &job.name);
     match &job.function {
         _ if job.question.is_some() && job.attempts_total == 0 => table.pair("question", job.command.concat()),
-        Some(function) => table.pair("function", named(function)),
+        Some(function) => table.pair("function", function_name(function)),
         None if !job.run_steps.is_empty() => {}
         None => table.pair("command", shell_words(&job.command)),
     }
@@ -87,16 +85,11 @@ fn add_question(table: &mut Table, question: &QuestionView) {
         "allowed answers",
         Some(&question.answers).filter(|answers| !answers.is_empty()).map(|answers| shell_words(answers)),
     );
-    table.maybe("time for an answer", question.until_ms.map(date));
-    table.maybe("answer after that", question.otherwise.as_ref());
+    table.maybe("answer deadline", question.until_ms.map(date));
+    table.maybe("default answer", question.otherwise.as_ref());
     table.maybe("who may answer", Some(question.answered_by.join(", ")).filter(|names| !names.is_empty()));
     table.maybe("answer", question.answer.as_ref());
     table.maybe("answered by", question.answer_by.as_deref().map(who));
-}
-
-/// The state, and for a job that has steps, what it waits for.
-pub(super) fn stands(phase: Option<JobPhase>, state: JobState) -> String {
-    phase.map_or(state.as_str(), JobPhase::describe).to_owned()
 }
 
 /// Since when something is paused, by whom, and why.

@@ -4,17 +4,18 @@ use std::path::PathBuf;
 
 use clap::Args;
 use quorla_client::{Error, Function, GraphJob, JobId, JobRequest, Submitted};
+use quorla_definitions::value::function;
 use serde_json::{Value, json};
 
 use super::after::AfterFlags;
 use super::defaults::Defaults;
+use super::each::told;
 use super::from_file::Common;
 use super::request::RequestFlags;
 use super::waiting::with_reason;
-use super::{call, from_file, input, told};
+use super::{call, from_file, input};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::function::function;
 use crate::output::{Document, Output, Table};
 use crate::session::{Connected, Session};
 use crate::terminal::TtyFlags;

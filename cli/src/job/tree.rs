@@ -3,7 +3,7 @@
 use futures::{FutureExt as _, future::BoxFuture};
 use quorla_client::{Client, Error, JobId, JobSummary, RunStepState, RunStepView, StepView};
 
-use super::{rows::took, show::stands};
+use super::rows::{stands, took};
 use crate::output::{Table, date};
 
 /// Steps that are shown; `GET /v1/jobs/ID/steps` lists all.

@@ -6,10 +6,10 @@ use clap::Args;
 use futures::{StreamExt as _, stream};
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, JobId, JobView};
+use quorla_definitions::value::span_ms;
 use serde_json::Value;
 
-use super::duration::span_ms;
-use super::told;
+use super::each::told;
 use super::waiting::{saying_why, with_reason};
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -34,7 +34,8 @@ async fn find(connected: &Connected, job: &str, timeout_ms: Option<u64>) -> Resu
     let Some(timeout_ms) = timeout_ms else { return connected.job(job).await };
     let found = tokio::time::timeout(Duration::from_millis(timeout_ms), connected.job(job)).await;
     found.unwrap_or_else(|_| {
-        let message = format!("wait for job {job}: no answer within {timeout_ms} ms as to which job that is");
+        let message =
+            format!("wait for job {job}: the cluster did not answer within {timeout_ms} ms when the job was looked up");
         Err(Fault::new(Exit::WAIT_TIMED_OUT, "wait_timed_out", message)
             .hint("Check the state of the cluster: quorla cluster status"))
     })

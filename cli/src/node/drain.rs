@@ -5,12 +5,13 @@ use std::time::Duration;
 use clap::Args;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, DrainTerms, NodeRole, NodeWork};
+use quorla_definitions::value::span_ms;
 
 use super::leave;
 use crate::cluster::drain_words;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{key, span_ms};
+use crate::flag::key;
 use crate::output::{Document, Output, Table, json, printed};
 use crate::session::Session;
 
@@ -43,7 +44,7 @@ pub(crate) struct How {
     /// Wait until no job runs there any more; for `node leave`, also until the node has no vote
     #[arg(long)]
     wait: bool,
-    /// How long to wait; the exit code is 7 when that is over [default: no limit]
+    /// How long to wait; the exit code is 7 if this time passes [default: no limit]
     #[arg(long, requires = "wait", value_parser = span_ms, value_name = "DURATION")]
     timeout: Option<u64>,
 }

@@ -7,7 +7,7 @@ use quorla_client::NodeLabels;
 
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{key, label};
+use crate::flag::{key, label};
 use crate::output::{Document, Output, Table, json, printed};
 use crate::session::Session;
 

@@ -9,7 +9,7 @@ use quorla_client::{Client, MemberView, Removal, RemovalTerms};
 use crate::cluster::{is_working_voter, spare_voters};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::key;
+use crate::flag::key;
 use crate::output::{Document, Output, Table, json, printed};
 use crate::session::Session;
 

@@ -6,7 +6,7 @@ use quorla_client::{PauseTerms, QueueView, nearest, text};
 use super::list::all;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::key;
+use crate::flag::key;
 use crate::output::{Document, Output, Table, date, json};
 use crate::session::Session;
 
@@ -78,7 +78,7 @@ pub(super) fn is_idle(name: &str, queues: &[QueueView]) -> Option<String> {
         return None;
     }
     let meant =
-        nearest(name, names()).map_or_else(String::new, |near| format!("; did you mean {near}, which has some?"));
+        nearest(name, names()).map_or_else(String::new, |near| format!("; did you mean {near}, which has jobs?"));
     Some(format!("{name} has no jobs now{meant}"))
 }
 
@@ -89,7 +89,8 @@ fn was_open(name: &str, queues: &[QueueView]) -> Option<String> {
     if paused().any(|queue| text::name(queue) == name) {
         return None;
     }
-    let meant = nearest(name, paused()).map_or_else(String::new, |near| format!("; did you mean {near}, which is?"));
+    let meant =
+        nearest(name, paused()).map_or_else(String::new, |near| format!("; did you mean {near}, which is paused?"));
     Some(format!("{name} was not paused{meant}"))
 }
 
@@ -125,7 +126,7 @@ mod tests {
     fn a_queue_that_is_paused_without_jobs_is_said_to_have_none() {
         let queues = [QueueView::idle("bulk")];
         assert_eq!(is_idle("bulk", &queues), None);
-        assert_eq!(is_idle("blk", &queues).as_deref(), Some("blk has no jobs now; did you mean bulk, which has some?"));
+        assert_eq!(is_idle("blk", &queues).as_deref(), Some("blk has no jobs now; did you mean bulk, which has jobs?"));
         assert_eq!(is_idle("hashes", &queues).as_deref(), Some("hashes has no jobs now"));
     }
 
@@ -135,7 +136,10 @@ mod tests {
         let bulk = QueueView { paused: Some(pause), ..QueueView::idle("bulk") };
         let queues = [QueueView::idle("blks"), bulk];
         assert_eq!(was_open("bulk", &queues), None);
-        assert_eq!(was_open("blk", &queues).as_deref(), Some("blk was not paused; did you mean bulk, which is?"));
+        assert_eq!(
+            was_open("blk", &queues).as_deref(),
+            Some("blk was not paused; did you mean bulk, which is paused?")
+        );
         assert_eq!(was_open("hashes", &queues).as_deref(), Some("hashes was not paused"));
     }
 }

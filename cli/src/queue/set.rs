@@ -8,15 +8,16 @@ use quorla_client::{QueueLimits, Rate};
 use super::pause::document;
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::key;
+use crate::flag::key;
 use crate::number::whole;
 use crate::output::{Output, printed};
 use crate::session::Session;
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla queue set model --rate 5/s\n  quorla queue set model --running 10\n  \
     quorla queue set model --rate none\n\n\
-    What is not named stays as it is. Running jobs continue. `quorla job explain` says if a job waits for such a limit. A \
-    queue with a rate starts at most that many jobs in any such time, also after a change of leader.";
+    Limits that you leave out stay as they are. Running jobs continue. `quorla job explain` says if a job waits for \
+    such a limit. A queue with a rate starts at most that many jobs in any period of that length, also after a change \
+    of leader.";
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = true)]

@@ -14,7 +14,8 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::local::{self, CTRL_C, DETACH, Input, Local};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{Which, explain_end, passes_by_waiting};
+use crate::job::outcome::{explain_end, passes_by_waiting};
+use crate::job::which::Which;
 use crate::output::Output;
 use crate::session::{Connected, Session};
 

@@ -7,13 +7,15 @@ use clap::Args;
 use futures::StreamExt as _;
 use quorla_actors::terminal::Emulator;
 use quorla_client::{Follow, FollowFrom, Followed, GapReason, OutputPlace, WindowSize};
+use quorla_definitions::value::span_ms;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep_until};
 
 use super::local::{self, CTRL_C, DETACH, Input, Local};
 use crate::exit::Exit;
 use crate::fault::Fault;
-use crate::job::{KEEP_MORE, Which, span_ms};
+use crate::job::outcome::KEEP_MORE;
+use crate::job::which::Which;
 use crate::number::between;
 use crate::output::Output;
 use crate::session::Session;

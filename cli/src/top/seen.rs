@@ -6,8 +6,9 @@ use serde::Serialize;
 use super::board::Pane;
 use crate::cluster::node_rows;
 use crate::fault::Fault;
+use crate::job::rows;
 use crate::output::Table;
-use crate::{job, queue, worker};
+use crate::{queue, worker};
 
 /// Maximum number of running jobs, oldest first.
 const JOBS_MAX: u32 = 500;
@@ -40,7 +41,7 @@ impl Seen {
         match pane {
             Pane::Nodes => node_rows(&self.status.nodes),
             Pane::Queues => queue::rows(&self.queues, self.now_ms),
-            Pane::Jobs => job::page(&self.running, self.now_ms, false).table,
+            Pane::Jobs => rows::page(&self.running, self.now_ms, false).table,
             Pane::Workers => worker::rows(&self.workers, self.now_ms),
         }
     }

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use quorla_client::{Client, Error, JobId, JobSummary, JobView, ListQuery, RunStepState};
 
-use super::{Logs, passes_by_waiting};
+use super::Logs;
 use crate::exit::Exit;
 use crate::fault::Fault;
+use crate::job::outcome::passes_by_waiting;
 use crate::job::waiting::saying_why;
 use crate::output::{Document, Output, Table, json, printed};
 

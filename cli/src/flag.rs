@@ -1,0 +1,55 @@
+//! Parsers for values of flags. Those that definition files have too are in [`quorla_definitions::value`].
+
+use clap::builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser};
+use quorla_definitions::value::choice;
+
+/// Reads a key, such as an idempotency key. An empty one is refused: it is probably an unset variable, and would be the same
+/// for all requests.
+pub(crate) fn key() -> NonEmptyStringValueParser {
+    NonEmptyStringValueParser::new()
+}
+
+/// Reads one of these names. The help lists them.
+pub(crate) fn one_of<T: Copy + Send + Sync>(choices: &'static [(&'static str, T)]) -> impl TypedValueParser<Value = T> {
+    let names = PossibleValuesParser::new(choices.iter().map(|(name, _)| *name));
+    names.map(move |name| choice(choices, &name).expect("only these names are possible"))
+}
+
+/// Reads a label, `name=value`. Blanks around name and value are ignored, as in constraints.
+pub(crate) fn label(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=').map(|(name, value)| (name.trim(), value.trim())) {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err(format!("{text:?} is not of the form name=value")),
+    }
+}
+
+/// Reads an environment variable, `NAME=VALUE`. The value is kept as it is.
+pub(crate) fn variable(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, _)) if name.contains(char::is_whitespace) => {
+            Err(format!("the name {name:?} contains a blank: write NAME=VALUE, without blanks around the ="))
+        }
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err(format!("{text:?} is not of the form NAME=VALUE")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{label, variable};
+
+    #[test]
+    fn a_pair_is_split_at_the_first_equals_sign_and_needs_a_name() {
+        for pair in [label, variable] {
+            assert_eq!(pair("a=b=c"), Ok(("a".into(), "b=c".into())));
+            assert!(pair("=b").is_err() && pair(" =b").is_err());
+        }
+    }
+
+    #[test]
+    fn blanks_belong_to_no_label_and_to_the_value_of_a_variable() {
+        assert_eq!(label(" rack = 7 "), Ok(("rack".into(), "7".into())));
+        assert_eq!(variable("A= b "), Ok(("A".into(), " b ".into())));
+        assert!(variable("A = b").unwrap_err().contains("blank"));
+    }
+}

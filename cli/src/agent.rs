@@ -13,9 +13,9 @@ use crate::session::Session;
 
 const LIST_EXAMPLES: &str = "Examples:\n  quorla agent list\n  quorla agent list --function chat\n\n\
     An agent is a function with a key, such as a customer: `quorla call chat --key ann '\"hello\"'`. Calls with the same key \
-    run one at a time, in their order, and can remember something for the next call.";
+    run one at a time, in their order, and can keep state for the next call.";
 const INFO_EXAMPLES: &str = "Example:\n  quorla agent info chat/ann\n\n\
-    Calls that wait are listed with those that have ended. `quorla job retry` runs a failed call again.";
+    Both waiting and finished calls are listed. `quorla job retry` runs a failed call again.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AgentCommand {
@@ -25,13 +25,13 @@ pub(crate) enum AgentCommand {
     /// Show an agent with its last calls, and the versions of its state
     #[command(after_help = INFO_EXAMPLES)]
     Info(Named),
-    /// Print what an agent remembers
+    /// Print the state of an agent
     #[command(after_help = state::EXAMPLES)]
     State(state::State),
-    /// Let the next call begin without a state
+    /// Clear the state of an agent, so that its next call starts with none
     #[command(after_help = state::RESET_EXAMPLES)]
     Reset(state::Reset),
-    /// Let the next call begin with an earlier version of the state
+    /// Restore an earlier version of an agent's state for its next call
     #[command(after_help = state::ROLLBACK_EXAMPLES)]
     Rollback(state::Rollback),
 }

@@ -69,7 +69,7 @@ pub(crate) async fn run(command: AuditCommand, session: &Session, output: &Outpu
         AuditCommand::Start { dry_run } => {
             let was_started = client.audit(AuditQuery { limit: Some(1), ..AuditQuery::default() }).await?.is_started;
             let state = match (was_started, dry_run) {
-                (true, _) => "was started before",
+                (true, _) => "was already started",
                 (false, true) => "would be started",
                 (false, false) => client.start_audit().await.map(|()| "is started")?,
             };
@@ -119,7 +119,7 @@ async fn verify(against: Option<String>, client: &Client, output: &Output) -> Re
     table.pair("intact rows", verified.rows);
     table.pair("newest row", verified.newest.sequence);
     table.pair("newest hash", &verified.newest.hash);
-    table.maybe("given hash", verified.noted_at.map(|sequence| format!("is that of row {sequence}")));
+    table.maybe("given hash", verified.noted_at.map(|sequence| format!("matches row {sequence}")));
     Ok(Document { json: json(&verified), table, ids: vec![verified.newest.hash] })
 }
 

@@ -20,7 +20,7 @@ pub(crate) const TARGETS: &str = "TARGET is a directory, or the address of an ob
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
-    /// Copy the ledger of the running cluster: jobs, arrays, queues, history, nodes
+    /// Back up the running cluster's database (the ledger): jobs, arrays, queues, history, nodes
     #[command(after_help = create::EXAMPLES)]
     Create(create::Create),
     /// List the backups in a target

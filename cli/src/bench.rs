@@ -79,9 +79,9 @@ pub(crate) enum BenchCommand {
         Like bench noop, but each call takes 100 ms, so that the cluster is almost idle. The result is the time from the \
         end of the function until the waiting client has the answer.")]
     Wait(Paced),
-    /// Measure calls with keys, whose function remembers something for each key
+    /// Measure calls with keys, whose function keeps state for each key
     #[command(after_help = "Example:\n  quorla bench keys --calls 1000000 --keys 10000 --in-flight 256 -o json\n\n\
-        The keys take turns. Each call adds one to what the function remembers for its key, and a wrong number is a \
+        The keys take turns. Each call adds one to the state of its key, and a wrong number is a \
         failure. The last tenth of the calls should be as fast as the first. Compare the rate with that of bench noop.")]
     Keys(Keys),
     /// Measure the time between two steps of a function
@@ -104,7 +104,7 @@ pub(crate) enum BenchCommand {
         The tasks are /bin/true, so that only scheduling and starting are measured; the floor is that of bench \
         process. At the end every task is read again, and one without exactly one result is a failure.")]
     Array(Array),
-    /// Measure how long no submit is accepted after the leader has died
+    /// Measure failover: how long submits stall after the leader dies
     #[command(
         after_help = "Examples:\n  quorla bench failover --kills 10 -o json\n  quorla bench failover --rate 1000\n\n\
         The leader is killed and restarted under a steady load of submits. The report has the longest time without an \
@@ -135,7 +135,7 @@ pub(crate) enum BenchCommand {
         is how many nodes were started per second until the first job was done; its floor is processes of /bin/true."
     )]
     Idle(Idle),
-    /// Measure what idle schedules cost, and how soon many that are due together have their runs
+    /// Measure the cost of idle schedules, and the delay of runs when many schedules are due at once
     #[command(after_help = "Example:\n  quorla bench schedules --idle 100000 --due 10000 -o json\n\n\
         First the CPU use of the nodes is measured while no schedule is due. Then more schedules are applied, all due \
         in the same second. The report has the time from that second until a majority has stored all their runs. Their \

@@ -30,7 +30,7 @@ pub(crate) enum ClusterCommand {
     /// Create a token that lets one more node join
     #[command(name = "join-token", after_help = admission::JOIN_EXAMPLES)]
     JoinToken(admission::JoinToken),
-    /// Replace the administrator's token, on the machine of a node that holds the ledger
+    /// Replace the administrator's token, on the machine of a node that stores the cluster's data
     #[command(name = "reset-admin-token", after_help = admission::RESET_EXAMPLES)]
     ResetAdminToken(admission::ResetAdminToken),
     /// Show leader, term, applied indexes, lag, slots and memory; works without a quorum
@@ -41,10 +41,10 @@ pub(crate) enum ClusterCommand {
                             Exit code 6 when no leader is known."
     )]
     Status(Watch),
-    /// Show the members, which hold the ledger: role, storage, lag, and planned changes
+    /// Show the nodes that replicate the cluster's data: role, storage, lag, and planned changes
     #[command(after_help = members::EXAMPLES)]
     Members(Watch),
-    /// Show or set the number of voters
+    /// Show or set the number of voters: the nodes that elect the leader and confirm each write
     #[command(after_help = voters::EXAMPLES)]
     Voters(voters::Voters),
     /// Transfer leadership to another voter
@@ -62,7 +62,7 @@ pub(crate) enum ClusterCommand {
     /// Upgrade the nodes to another version, one at a time
     #[command(subcommand)]
     Upgrade(upgrade::UpgradeCommand),
-    /// Continue from one copy when a majority of the voters is gone for good; first reports what may be lost
+    /// Recover a cluster that has permanently lost a majority of its voters; first reports what may be lost
     #[command(after_help = recover::EXAMPLES)]
     Recover(recover::Recover),
 }

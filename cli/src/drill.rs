@@ -205,7 +205,7 @@ pub(crate) async fn hurt_leader(
     let outages = probe.stop().await;
     let (killed, load) = both?;
 
-    progress.step(&format!("waiting until {} takes part again", killed.node));
+    progress.step(&format!("waiting until {} has rejoined the cluster", killed.node));
     harm.heal(target, &client, &killed).await?;
     let hashes = replicas::content_hashes(&client, replicas::of_target(target)?).await?;
     progress.step("reading every job once more");

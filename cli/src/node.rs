@@ -49,7 +49,7 @@ pub(crate) enum NodeCommand {
     /// Retire a node: drain it, and remove it once its process has stopped
     #[command(after_help = leave::EXAMPLES)]
     Leave(leave::Leave),
-    /// Remove a node that is gone for good, with its vote, its storage and its key
+    /// Remove a node that is permanently lost, and revoke its key
     #[command(after_help = remove::EXAMPLES)]
     Remove(remove::Remove),
     /// Let a node use a copied data directory, once the original is gone for good

@@ -24,7 +24,7 @@ pub(crate) enum QueueCommand {
         /// Name of the queue
         name: String,
     },
-    /// Limit how many jobs of a queue start in a time, or run at once
+    /// Limit the rate at which a queue starts jobs, or how many of them run at once
     #[command(after_help = set::EXAMPLES)]
     Set(set::Set),
     /// Pause a queue: none of its jobs starts until it is resumed

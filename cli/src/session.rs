@@ -143,7 +143,7 @@ impl Session {
         waited.unwrap_or_else(|_| {
             let message = format!("{attempt}: not done after {}", span(timeout_ms));
             Err(Fault::new(Exit::WAIT_TIMED_OUT, "wait_timed_out", message)
-                .hint("It continues in the cluster; a longer --timeout waits longer."))
+                .hint("It continues in the cluster; to keep waiting, use a longer --timeout."))
         })
     }
 

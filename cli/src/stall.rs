@@ -67,7 +67,9 @@ fn words(stall: Stall, known: Option<&Known>) -> String {
     let why = match known {
         None => "no node answers".to_owned(),
         Some(Known { node, leader: None }) => format!("{node} knows no leader, so there may be no quorum"),
-        Some(Known { node, leader: Some(leader) }) => format!("{node} says that {leader} leads, which does not answer"),
+        Some(Known { node, leader: Some(leader) }) => {
+            format!("{node} says that {leader} is the leader, but {leader} does not answer")
+        }
     };
     let left = span(stall.tries_on_ms);
     format!(
@@ -87,7 +89,7 @@ mod tests {
         for (known, expected) in [
             (None, "no node answers"),
             (Some(known(None)), "n1 knows no leader, so there may be no quorum"),
-            (Some(known(Some("n2"))), "n1 says that n2 leads, which does not answer"),
+            (Some(known(Some("n2"))), "n1 says that n2 is the leader, but n2 does not answer"),
         ] {
             let words = words(stall, known.as_ref());
             assert!(words.contains(expected) && words.contains("still trying for 28.0s"), "{words}");

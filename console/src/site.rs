@@ -120,7 +120,7 @@ async fn change(site: &Arc<Site>, request: &Parts, body: Body) -> Result<Respons
     let answer = match request.uri.path() {
         _ if !visit.has_sent(&form) => {
             Err(ErrorBody::new(ErrorCode::Denied, "this form is not from your current login")
-                .hint("Load the page again, and repeat what you did."))
+                .hint("Reload the page, and try again."))
         }
         login::LOGOUT => Ok(login::log_out(&visit).await),
         terminal::KEYS => Ok(terminal::keys(&visit, &form).await),

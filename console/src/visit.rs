@@ -104,6 +104,6 @@ impl Visit {
 }
 
 pub(crate) fn unexpected() -> ErrorBody {
-    ErrorBody::new(ErrorCode::Internal, "the cluster answered another question than the console asked")
+    ErrorBody::new(ErrorCode::Internal, "the cluster's reply does not match the request")
         .hint("This is a bug in Quorla.")
 }

@@ -72,9 +72,10 @@ impl Site {
             Ok(Message::Notification { .. }) => Ok(StatusCode::ACCEPTED.into_response()),
             Ok(Message::Response { id, result }) => match self.server.waiting.deliver(&id, result) {
                 true => Ok(StatusCode::ACCEPTED.into_response()),
-                false => {
-                    Err(Refusal(StatusCode::BAD_REQUEST, "no call waits for this response at this node".to_owned()))
-                }
+                false => Err(Refusal(
+                    StatusCode::BAD_REQUEST,
+                    "no tool call on this node is waiting for this response".to_owned(),
+                )),
             },
             Err(response) => Ok(json(StatusCode::BAD_REQUEST, &response)),
         }

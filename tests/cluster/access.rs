@@ -111,7 +111,7 @@ async fn verify_finds_a_row_that_was_changed_on_disk() {
     }
     let noted = admin.exits(0, &["audit", "verify", "-o", "id"]).await.stdout;
     admin.exits(0, &["queue", "resume", "q"]).await;
-    admin.exits(0, &["audit", "verify", "--against", noted.trim()]).await.has(&["is that of row 261", "262"]);
+    admin.exits(0, &["audit", "verify", "--against", noted.trim()]).await.has(&["matches row 261", "262"]);
     admin.exits(1, &["audit", "verify", "--against", &"1".repeat(64)]).await.has(&["no row has the given hash"]);
     assert_eq!(admin.exits(0, &["audit", "list", "--all", "-o", "id"]).await.stdout.lines().count(), 262);
 

@@ -83,7 +83,7 @@ async fn says_in_the_end_what_it_waited_for(shell: &Shell) {
     for (command, code) in [(["job", "run"].as_slice(), 125), (&["job", "submit", "--wait"], 7)] {
         let output = shell.run(&[command, &waits].concat()).output().await.unwrap();
         let words = String::from_utf8_lossy(&output.stderr);
-        let why = "no node can take it now: too small for its CPU (1); none ever can";
+        let why = "no node can take it now: too small for its CPU (1); it will wait forever";
         assert!(output.status.code() == Some(code) && words.contains(why), "{words}");
         assert!(words.contains("quorla job cancel ") && !words.contains("longer --timeout"), "{words}");
     }

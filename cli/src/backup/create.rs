@@ -15,10 +15,10 @@ use crate::session::Session;
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla backup create /mnt/backup --key backup.key --keep 14\n  \
     quorla backup create s3://backups/quorla --key backup.key\n\n\
-    A node makes a consistent copy of the ledger, and this command sends the parts that TARGET lacks. A backup does \
-    not contain all output of jobs, only the end that is stored with each job. Nor does it contain the cluster's \
-    private keys: keep a copy of one wrapping-*.key elsewhere. Do not make two backups in the same target at the same \
-    time.";
+    A node makes a consistent copy of the ledger, and this command sends the parts that TARGET lacks. A backup \
+    contains only the end of each job's output, which is stored with the job. It lacks the cluster's \
+    private keys: keep a copy of one wrapping-*.key elsewhere. Do not make two backups in the same target at \
+    the same time.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Create {

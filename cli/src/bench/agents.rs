@@ -64,7 +64,7 @@ pub(super) async fn keys(cluster: &Cluster, terms: Terms, output: &Output) -> Re
     let ratio = Amount::Ratio(took(0) / took(parts.len() - 2));
     figures.aim(
         "last_ratio",
-        "rate of the last tenth to the first",
+        "rate of the last tenth, relative to the first",
         ratio,
         Some(Bound::AtLeast(Amount::Ratio(LAST_RATIO_GOAL))),
     );

@@ -46,7 +46,7 @@ pub(super) async fn noop(cluster: &Cluster, pacing: &Pacing, output: &Output) ->
 /// Measures how soon the end of a call is known.
 pub(super) async fn wait(cluster: &Cluster, pacing: &Pacing, output: &Output) -> Result<Measured, Fault> {
     let seen = load(cluster, pacing, WAITED_FOR, output).await?;
-    let mut measured = seen.measured("wait", "ends that were waited for");
+    let mut measured = seen.measured("wait", "calls that a client waited for");
     measured.figures.spread("", END_TO_ANSWER, &seen.part, None);
     Ok(measured)
 }

@@ -58,6 +58,6 @@ pub(super) async fn measure(cluster: &mut Cluster, kills: u32, rate: u32, output
     let took = Amount::Ms(taken_over.as_secs_f64() * 1_000.0);
     let goal = Some(Bound::AtMost(Amount::Ms(TAKEOVER_MS_GOAL)));
     figures.aim("takeover_ms", "until a job of a killed leader started again", took, goal);
-    figures.spread("", "a submit, from when it was due", &seen.whole, None);
+    figures.spread("", "submit latency, from its scheduled time", &seen.whole, None);
     Ok(measured)
 }

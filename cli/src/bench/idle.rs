@@ -66,12 +66,17 @@ pub(super) async fn measure(
     let mut measured = Measured::new("idle", "nodes started", holders.nodes + workers.nodes, first_job);
     let figures = &mut measured.figures;
     let goal = Some(Bound::AtMost(Amount::Ms(FIRST_JOB_MS_GOAL)));
-    figures.aim("first_job_ms", "first job done, from nothing", Amount::time(first_job), goal);
+    figures.aim("first_job_ms", "from cluster start to first job done", Amount::time(first_job), goal);
     holders.tell(figures, "", "nodes that hold the ledger", &OF_HOLDERS);
     if workers.nodes > 0 {
         let goal = Some(Bound::AtMost(Amount::Percent(LEADER_CPU_PERCENT_GOAL)));
-        figures.aim("leader_cpu_percent", "the leader, of one core", Amount::Percent(leader_percent), goal);
-        workers.tell(figures, "worker_", "nodes that only work", &OF_WORKERS);
+        figures.aim(
+            "leader_cpu_percent",
+            "CPU of the leader (one core is 100 %)",
+            Amount::Percent(leader_percent),
+            goal,
+        );
+        workers.tell(figures, "worker_", "nodes that only run jobs", &OF_WORKERS);
     }
     Ok(measured)
 }
@@ -92,8 +97,8 @@ impl Taken {
     fn tell(&self, figures: &mut Figures, prefix: &str, kind: &str, goals: &Goals) {
         figures.tell(&format!("{prefix}nodes"), kind, Amount::Count(self.nodes));
         let (is, goal) = (Amount::Mib(self.rss_bytes / MIB), Bound::AtMost(Amount::Mib(goals.rss_mib)));
-        figures.aim(&format!("{prefix}rss_mib"), "largest of them with its warden", is, Some(goal));
+        figures.aim(&format!("{prefix}rss_mib"), "most memory of one node, with its warden process", is, Some(goal));
         let (is, goal) = (Amount::Percent(self.cpu_percent), Bound::AtMost(Amount::Percent(goals.cpu_percent)));
-        figures.aim(&format!("{prefix}cpu_percent"), "busiest of them, of one core", is, Some(goal));
+        figures.aim(&format!("{prefix}cpu_percent"), "most CPU of one node (one core is 100 %)", is, Some(goal));
     }
 }

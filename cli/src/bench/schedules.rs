@@ -50,14 +50,14 @@ pub(super) async fn measure(cluster: &Cluster, terms: &Schedules, output: &Outpu
     let mut measured = Measured::new("schedules", "runs", runs, accepted_in);
     let figures = &mut measured.figures;
     let goal = Some(Bound::AtMost(Amount::Ms(ACCEPTED_MS_GOAL)));
-    figures.aim("accepted_ms", "all on a majority, after the due time", Amount::time(accepted_in), goal);
+    figures.aim("accepted_ms", "from the due time until all runs are stored", Amount::time(accepted_in), goal);
     let wrong = Amount::Count(runs.abs_diff(terms.due.into()));
     figures.must("wrong_runs", "missing or extra runs", wrong, Bound::AtMost(Amount::Count(0)));
     figures.tell("idle", "idle schedules", Amount::Count(terms.idle.into()));
     figures.tell("applied_ms", "applied in", Amount::time(applied_in));
     let goal = Some(Bound::AtMost(Amount::Percent(CPU_PERCENT_GOAL)));
-    figures.aim("cpu_percent", "busiest idle node, of one core", Amount::Percent(cpu_percent), goal);
-    figures.tell("rss_mib", "largest idle node", Amount::Mib(rss_mib));
+    figures.aim("cpu_percent", "most CPU of an idle node (one core is 100 %)", Amount::Percent(cpu_percent), goal);
+    figures.tell("rss_mib", "most memory of an idle node", Amount::Mib(rss_mib));
     Ok(measured)
 }
 

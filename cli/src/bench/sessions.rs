@@ -67,7 +67,7 @@ pub(super) async fn measure(cluster: &Cluster, terms: &Sessions) -> Result<Measu
     let figures = &mut measured.figures;
     let percent = Amount::Percent(used.as_secs_f64() / time.as_secs_f64() * 100.0);
     let goal = Some(Bound::AtMost(Amount::Percent(CPU_PERCENT_GOAL)));
-    figures.aim("cpu_percent", "all nodes together, of one core", percent, goal);
+    figures.aim("cpu_percent", "CPU of all nodes (one core is 100 %)", percent, goal);
     for (name, words, latencies, goal) in [
         ("attach_ms", "from connecting to the screen, p50", &attaching, ATTACH_MS_GOAL),
         ("echo_ms", "from a key to its echo, p50", &echoes, ECHO_MS_GOAL),

@@ -15,8 +15,8 @@ use crate::output::{Document, Output, Table, printed};
 pub(super) const EXAMPLES: &str = "Example:\n  quorla cluster init --config cluster.toml\n  \
     quorla node start --config cluster.toml\n  quorla login TOKEN\n\n\
     Run it once, on the first machine. It creates the CA of the cluster, and the keys of this node in `keys/` beside \
-    node.data_dir. It prints the administrator's token, which can't be shown again. The cluster itself begins when the \
-    node starts. Then let other machines join:\n\
+    node.data_dir. It prints the administrator's token, which can't be shown again. The cluster is running once you \
+    start the node. Then let other machines join:\n\
     quorla cluster join-token";
 
 #[derive(Debug, Args)]

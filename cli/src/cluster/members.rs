@@ -12,8 +12,8 @@ use crate::watch::Watch;
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster members\n  quorla cluster members --watch\n  \
     quorla cluster members -o json\n\n\
     STORAGE is the id of a data directory; a node that comes back with an empty one gets a new id. A voter that makes \
-    no progress for `cluster.replace_after` counts as dead, and a learner with a complete copy of the ledger takes its \
-    vote. REACH is what gossip reports; no decision depends on it.";
+    no progress for `cluster.replace_after` counts as dead, and a learner (a replica without a vote) that has caught \
+    up replaces it. REACH is what gossip reports; no decision depends on it.";
 
 pub(super) async fn run(watch: &Watch, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let connected = session.connect().await?;

@@ -18,7 +18,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster recover --config 
     quorla cluster recover --config cluster.toml --confirm\n\n\
     Use this when a majority of the voters is gone for good. If they can come back, start them instead. Run it on a \
     voter that is left, with its node stopped. Without --confirm it changes nothing: it asks the other voters, and \
-    reports how far the copy here reaches and what may be lost. With --confirm this node continues alone from the \
+    reports how recent this node's data is and what may be lost. With --confirm this node continues alone from the \
     newest copy, as a new generation of the cluster; its old data directory is kept beside the new one. Then start \
     this node, and after it the others. Nodes of the old generation are refused; at their next start they set their \
     old data aside and join as new members.";
@@ -68,7 +68,7 @@ fn report(findings: &Findings, output: &Output) -> Result<Exit, Fault> {
         let (end, state) = match &voter.state {
             VoterState::Here { end } => (Some(end), "its data is here".to_owned()),
             VoterState::Answers { end } => (Some(end), "runs".to_owned()),
-            VoterState::WentOn { generation } => (None, format!("continued, in generation {generation}")),
+            VoterState::WentOn { generation } => (None, format!("already recovered, as generation {generation}")),
             VoterState::Silent { reason } => (None, format!("does not answer: {reason}")),
         };
         let end = end.map_or_else(|| "-".to_owned(), |end| format!("{} in term {}", end.index, end.term));
@@ -98,7 +98,8 @@ fn verdict(findings: &Findings) -> Vec<String> {
         "may be lost: changes that the missing voters acknowledged and this copy lacks, from shortly before that time \
             on. Jobs that run on other nodes start again"
     } else {
-        "nothing that was acknowledged is lost: copies of a majority are known, and this is the newest"
+        "nothing that was acknowledged is lost: the data of a majority of the voters was compared, and this \
+         copy is the newest"
     };
     let next = "nothing was changed. To continue from this copy, which can't be undone, add --confirm";
     vec![from, then, lost.to_owned(), next.to_owned()]

@@ -22,7 +22,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster upgrade check\n  
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {
-    /// Show the version of each node, which node can be restarted now, what that ends, and what can't be undone
+    /// Show each node's version, which node can be restarted now, which jobs that stops, and what can't be undone
     #[command(after_help = EXAMPLES)]
     Check,
 }
@@ -79,7 +79,7 @@ fn show(plan: &Plan, output: &Output) -> Result<(), Fault> {
     words.pair("restart now", if plan.against.is_empty() { "safe, one node at a time" } else { "not now" });
     words.maybe("next", plan.next.as_ref());
     for ended in &plan.ends {
-        words.pair("its restart ends", ended);
+        words.pair("restarting it stops", ended);
     }
     for undoable in &plan.lasting {
         words.pair("can't be undone", undoable);

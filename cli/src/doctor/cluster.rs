@@ -53,8 +53,8 @@ fn leader(status: &ClusterStatus) -> Finding {
         None => Finding::problem(
             "quorum",
             format!("{} knows no leader", status.answered_by),
-            "start voters until a majority runs; for one that runs and does not vote, see quorla doctor --config FILE \
-                on its machine. Only if their data is gone for good: quorla cluster recover",
+            "start voters until a majority runs; if a voter is running but does not vote, run quorla doctor \
+             --config FILE on its machine. Only if their data is gone for good: quorla cluster recover",
         ),
     }
 }
@@ -97,9 +97,9 @@ fn voters(voting: &[&NodeView]) -> Finding {
     if !silent.is_empty() {
         let (up, names) = (count - silent.len(), silent.join(" and "));
         let rest = match up.checked_sub(count / 2 + 1) {
-            None => "without a majority, the cluster accepts nothing".to_owned(),
-            Some(0) => "until then the cluster survives no other loss".to_owned(),
-            Some(spare) => format!("until then the cluster survives only {spare} more loss"),
+            None => "without a majority, the cluster accepts no jobs or changes".to_owned(),
+            Some(0) => "until then the cluster tolerates no other failure".to_owned(),
+            Some(spare) => format!("until then the cluster tolerates only {spare} more failure"),
         };
         let found = format!("{up} of {count} answer");
         return Finding::warning("voters", found, format!("start {names} again; {rest}"));
@@ -111,7 +111,7 @@ fn voters(voting: &[&NodeView]) -> Finding {
             format!("{count}"),
             "use an odd number: with one voter fewer, the cluster tolerates just as many failures",
         ),
-        count => Finding::ok("voters", format!("{count}: {} may be lost", count / 2)),
+        count => Finding::ok("voters", format!("{count}: the cluster survives the loss of {}", count / 2)),
     }
 }
 
@@ -137,7 +137,11 @@ fn disk(node: &NodeView) -> Option<Finding> {
         NodeDisk::Low => format!("{} gets no new jobs and records no output", node.name),
         NodeDisk::Critical => format!("{} refuses new jobs while it is the leader", node.name),
     };
-    Some(Finding::problem("disk guard", found, "free some space on its disk, or keep less: [retention]"))
+    Some(Finding::problem(
+        "disk guard",
+        found,
+        "free some space on its disk, or lower the limits under [retention] in cluster.toml",
+    ))
 }
 
 fn limits(node: &NodeView) -> Option<Finding> {
@@ -177,10 +181,10 @@ fn addresses(status: &ClusterStatus, known: &[String]) -> Finding {
     match known {
         [only] if nodes > 1 => Finding::warning(
             "addresses",
-            format!("commands know only {only}, one of {nodes} nodes"),
-            "list more in QUORLA_ADDR, or use quorla login, whose profile learns them",
+            format!("this client has the address of only one of {nodes} nodes: {only}"),
+            "list more in QUORLA_ADDR, or use quorla login, which keeps the addresses up to date",
         ),
-        _ => Finding::ok("addresses", format!("commands know {} addresses", known.len())),
+        _ => Finding::ok("addresses", format!("this client has {} addresses", known.len())),
     }
 }
 
@@ -286,9 +290,14 @@ mod tests {
     fn a_voter_that_is_down_is_to_start_again_before_others_fail() {
         let nodes: Vec<NodeView> = (1..=5).map(|number| node(&format!("n{number}"), NodeRole::Follower)).collect();
         for (count, down, found, remedy) in [
-            (3, 1, "2 of 3 answer", "start n1 again; until then the cluster survives no other loss"),
-            (5, 1, "4 of 5 answer", "start n1 again; until then the cluster survives only 1 more loss"),
-            (3, 2, "1 of 3 answer", "start n1 and n2 again; without a majority, the cluster accepts nothing"),
+            (3, 1, "2 of 3 answer", "start n1 again; until then the cluster tolerates no other failure"),
+            (5, 1, "4 of 5 answer", "start n1 again; until then the cluster tolerates only 1 more failure"),
+            (
+                3,
+                2,
+                "1 of 3 answer",
+                "start n1 and n2 again; without a majority, the cluster accepts no jobs or changes",
+            ),
         ] {
             let mut nodes = nodes[..count].to_vec();
             nodes[..down].iter_mut().for_each(|node| node.http_address = None);

@@ -109,7 +109,7 @@ fn readiness(said: &Value) -> Vec<Finding> {
 /// Splits each text into problem and remedy. The node separates them with a semicolon.
 fn told<'s>(said: &'s Value, list: &str) -> impl Iterator<Item = (&'s str, &'s str)> {
     let texts = said[list].as_array().into_iter().flatten().filter_map(|one| one["reason"].as_str());
-    texts.map(|text| text.split_once("; ").unwrap_or((text, "read its log, if this lasts")))
+    texts.map(|text| text.split_once("; ").unwrap_or((text, "read its log if this persists")))
 }
 
 /// The closest existing parent of the directory, or the directory itself.
@@ -123,9 +123,11 @@ fn rooms(place: &Path, config: &Config) -> Vec<Finding> {
         let found = format!("{} GiB of {} GiB are free for {part}", space.free >> 30, space.total >> 30);
         match consequence {
             None => Finding::ok("disk space", found),
-            Some(consequence) => {
-                Finding::problem("disk space", found, format!("free some: {consequence}; [disk] has the thresholds"))
-            }
+            Some(consequence) => Finding::problem(
+                "disk space",
+                found,
+                format!("free some space: {consequence}; the thresholds are under [disk] in cluster.toml"),
+            ),
         }
     };
     guard::look_once(place, &config.disk).into_iter().map(of_one).collect()

@@ -63,7 +63,7 @@ impl Harm {
             target.thaw(&hit.node).await?;
         }
         let is_back = |node: &NodeDetail| node.epoch > hit.epoch && node.state == NodeState::Up;
-        until(client, &hit.node, "take part again", is_back).await
+        until(client, &hit.node, "rejoin the cluster", is_back).await
     }
 }
 

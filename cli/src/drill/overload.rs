@@ -138,12 +138,12 @@ impl Seen {
         let rate = |count, time| Amount::PerSecond(per_s(count, time));
         figures.tell("fits_per_s", "submits that the cluster takes", rate(fitting.accepted, fitting.elapsed));
         figures.tell("wanted_per_s", "submits that clients wanted", rate(self.wanted_per_s, Duration::from_secs(1)));
-        let what = "sent, as far as the clients' own bounds let them";
+        let what = "sent, within the clients' own limits";
         figures.tell("sent_per_s", what, rate(pressing.sent, pressing.sending));
         figures.tell("accepted_per_s", "accepted", rate(pressing.accepted, pressing.elapsed));
-        figures.must("refused", "refused as too many", Amount::Count(pressing.refused()), Bound::SOME);
+        figures.must("refused", "refused because of overload", Amount::Count(pressing.refused()), Bound::SOME);
         let without_time = Amount::Count(pressing.without_time);
-        figures.must("refused_without_time", "of these without a time to ask again", without_time, Bound::NONE);
+        figures.must("refused_without_time", "refused without a retry-after time", without_time, Bound::NONE);
         for (code, count) in &pressing.not_accepted {
             figures.words(&format!("not accepted: {code}"), &count.to_string());
         }
@@ -172,6 +172,6 @@ impl Seen {
         let after =
             normal_after_ms(&self.rounds, self.pressing_ms.end, usual_ms).map_or(AFTERWARDS, Duration::from_millis);
         let goal = Some(Bound::AtMost(Amount::Ms(NORMAL_AFTER_MS_GOAL)));
-        figures.aim("normal_after_ms", "until short jobs took as long as before", Amount::time(after), goal);
+        figures.aim("normal_after_ms", "until short jobs were as fast as before", Amount::time(after), goal);
     }
 }

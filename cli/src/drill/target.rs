@@ -39,8 +39,9 @@ impl Target<'_> {
     pub(super) fn dev(name: &str, profile: &Profile, harm: Harm) -> Result<Self, Fault> {
         let Some(path) = &profile.control else {
             let attempt = harm.attempt();
-            let message =
-                format!("{attempt}: the profile {name} is not that of a dev cluster, and drills hurt no other");
+            let message = format!(
+                "{attempt}: the profile {name} is not that of a dev cluster, and drills run only on dev clusters"
+            );
             return Err(Fault::usage(message).hint(format!("Use --profile {DEV_PROFILE}, or: quorla demo")));
         };
         let control = Control::read(path)?;
@@ -160,5 +161,7 @@ async fn until(name: &str, holds: impl Fn() -> bool) -> Result<(), Fault> {
 }
 
 fn position(cluster: &Cluster, name: &str) -> Result<usize, Fault> {
-    cluster.position(name).ok_or_else(|| Fault::other(format!("find the node {name}"), "it is not of this cluster"))
+    cluster
+        .position(name)
+        .ok_or_else(|| Fault::other(format!("find the node {name}"), "it does not belong to this cluster"))
 }

@@ -80,7 +80,7 @@ impl Verdict {
             count("jobs accepted", judged.accepted, judged.wanted),
             count("jobs completed", judged.completed, judged.accepted),
             count("jobs with exactly one result", judged.with_one_result, judged.accepted),
-            count("digests as computed without the cluster", judged.digests_equal, judged.accepted),
+            count("digests that match those computed locally", judged.digests_equal, judged.accepted),
             self.share_row(),
             self.hash_row(),
             Row { what: "attempts run again", is: judged.attempts_again.to_string(), must_be: "any".into(), mark: "" },

@@ -67,7 +67,7 @@ async fn read_to_end() -> Result<Vec<u8>, Fault> {
     if bytes.len() > STDIN_BYTES_MAX {
         let message = format!("submit a job: stdin bytes exceed the bound of {STDIN_BYTES_MAX}");
         return Err(Fault::new(Exit::LIMITED, "limit_exceeded", message)
-            .hint("Put it into a file that every node can read, and name that."));
+            .hint("Put the input into a file that every node can read, and pass its path to the job."));
     }
     Ok(bytes)
 }

@@ -7,21 +7,21 @@ use quorla_client::{JobRequest, JobState, Steps, limits::OUTPUT_TAIL_BYTES_MAX};
 
 use super::{
     input,
+    outcome::{explain_end, own_failure},
     request::RequestFlags,
-    run::{explain, own_failure},
     show,
 };
 use crate::{exit::Exit, fault::Fault, output::Output};
 
 pub(crate) const EXAMPLES: &str = "Examples, for a script that runs as a job:\n  \
     plan=$(quorla step plan -- /srv/plan.sh)\n  echo \"$plan\" | quorla step build --stdin --attempts 3 -- /srv/build.sh\n\n\
-    A step runs once. The same name and command again, also after the script began again, print the recorded output, and \
-    nothing runs a second time. So use each name for one step only. A step may print up to 64 KiB; only the standard output \
-    of a step that succeeded is printed here, and `quorla job logs` shows the rest.\n\n\
+    A step runs once. A repeated step with the same name and command prints the recorded output and does not run \
+    again, even after the script has restarted. So use each name for one step only. A step may print up to 64 KiB; \
+    only the standard output of a step that succeeded is printed here, and `quorla job logs` shows the rest.\n\n\
     A step is a job of its own. It has the same --working-directory as the script's job, and the same user, variables, \
     secrets and constraints. A program with a relative path makes it run on the same node. While a step waits for a free slot, \
-    or takes longer than some seconds, the script is stopped so that it needs no slot. It begins again from the top when \
-    the step has ended: do everything with effects in steps.\n\n\
+    or takes longer than some seconds, the script is stopped so that it needs no slot. It restarts from the top when \
+    the step has ended, so put everything that has side effects into steps.\n\n\
     Exit codes are those of `quorla job run`. Start the script with: quorla job run -- /srv/release.sh";
 
 const DIRECTORY_HELP: &str = "Working directory, which must exist on the node [default: the --working-directory of the \
@@ -30,7 +30,7 @@ const DIRECTORY_HELP: &str = "Working directory, which must exist on the node [d
 #[derive(Debug, Args)]
 #[command(mut_arg("working_directory", |flag| flag.help(DIRECTORY_HELP)))]
 pub(crate) struct Step {
-    /// Name of the step, which no other step of the script has
+    /// Name of the step; it must be unique within the script
     #[arg(value_name = "NAME")]
     step: String,
     /// Read standard input to its end, and pass it to the step [default: the step has no input]
@@ -73,7 +73,7 @@ async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
     }
     output.raw(end.output.bytes.as_bytes())?;
     if end.job.state != JobState::Succeeded {
-        let why = explain(&end.job).unwrap_or_else(|| end.job.state.to_string());
+        let why = explain_end(&end.job).unwrap_or_else(|| end.job.state.to_string());
         output.say(format!("quorla: step {step}: {why}; see quorla job logs {}", end.job.id));
     }
     Ok(Exit::of_run(&end.job))

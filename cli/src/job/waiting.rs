@@ -83,7 +83,7 @@ fn words(explanation: &JobExplanation) -> Option<String> {
         _ => return None,
     }
     let hint = match is_hopeless(explanation) {
-        true => "; none ever can unless something changes (see quorla job explain)",
+        true => "; it will wait forever unless something changes (see quorla job explain)",
         false => "",
     };
     let resuming: String = resuming(explanation).iter().map(|command| format!(" (to resume: {command})")).collect();
@@ -121,7 +121,7 @@ mod tests {
         assert_eq!(words(&stranded).as_deref(), Some("n1 is gone"));
         assert_eq!(words(&explained("queued", &["too_busy", "label_differs"])).as_deref(), Some("no node takes it"));
         let hopeless = words(&explained("queued", &["too_small", "label_differs"])).unwrap();
-        assert!(hopeless.starts_with("no node takes it; none ever can"), "{hopeless}");
+        assert!(hopeless.starts_with("no node takes it; it will wait forever"), "{hopeless}");
     }
 
     #[test]

@@ -11,10 +11,10 @@ use crate::output::{Document, Output, Table};
 
 pub(super) const EXAMPLES: &str = "Example:\n  quorla node accept-copy --config cluster.toml\n\n\
     Use this for a data directory that was copied to another disk or machine while its node was stopped. By default a \
-    node does not use a copy, because the original may still run, and both would count as one voter. It sets the copy \
-    aside and gets all data from the other voters, which takes a majority of them. So if most voters were copied at \
-    once, stop them, run this command for each of them, and then start them. Never start the original again, and never \
-    accept a backup: changes that it lacks would be lost.";
+    node does not use a copy, because the original may still run, and both would count as one voter. It moves the copy \
+    aside and fetches all data from the other voters; for that, a majority of the voters must be running. So if most \
+    voters were copied at once, stop them, run this command for each of them, and then start them. Never start the \
+    original again, and never accept a backup: changes that it lacks would be lost.";
 
 #[derive(Debug, Args)]
 pub(crate) struct AcceptCopy {

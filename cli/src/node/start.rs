@@ -148,7 +148,7 @@ async fn serve(mut config: Config, join: Option<Token>, is_local: bool) -> Resul
     tokio::select! {
         () = node.stop(way) => {}
         () = supervisor::keep_alive() => {}
-        () = stop.asked() => tracing::warn!("the stop is cut short"),
+        () = stop.asked() => tracing::warn!("a second signal has interrupted the graceful shutdown"),
     }
     failure.map_or(Ok(Exit::OK), |failure| Err(fault(failure)))
 }

@@ -66,7 +66,7 @@ impl Board {
     }
 
     pub(super) fn headline(&self) -> String {
-        self.seen.as_ref().map_or_else(|| "looking at the cluster".to_owned(), Seen::headline)
+        self.seen.as_ref().map_or_else(|| "loading the state of the cluster".to_owned(), Seen::headline)
     }
 
     /// The current problem, if there is one.

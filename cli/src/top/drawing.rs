@@ -68,7 +68,7 @@ mod tests {
     #[test]
     fn a_frame_shows_the_cluster_the_chosen_pane_and_the_keys() {
         let mut board = Board::default();
-        assert!(drawn(&board, 120, 8).contains("looking at the cluster"));
+        assert!(drawn(&board, 120, 8).contains("loading the state of the cluster"));
         board.take(Ok(Seen::sample()));
         let frame = drawn(&board, 120, 8);
         for words in [

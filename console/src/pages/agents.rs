@@ -27,7 +27,7 @@ pub(super) async fn list(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     let main = html! {
         h1 { "Agents" @if !function.is_empty() { " of " (text(function)) } }
         p.lead {
-            "An agent is a function with a key. Its calls run one at a time, and it can remember a state."
+            "An agent is a function with a key. Its calls run one at a time, and it can keep state between them."
             @if page.agents.is_empty() && page.next.is_none() {
                 " There are none: " code { "quorla call FUNCTION --key KEY" } " makes one."
             }
@@ -75,7 +75,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
                 @else { "A " (job_link(call.id, "waiting call")) }
                 " was submitted " (visit.clock.since(call.submitted_ms)) " ago. "
                 @if let Some(reason) = &call.reason { (sentence(reason)) }
-            } @else { "No call waits for it." }
+            } @else { "No calls are waiting." }
         }
         @if let Some(output) = &output { (output.section(&html! { "Output" })) }
         @if !ended.is_empty() { section id="calls" { h2 { "Last calls" } (calls(visit, &ended)) } }
@@ -161,7 +161,7 @@ fn state_and_versions(visit: &Visit, of: &FunctionKey, view: &KeyView, state: &S
     let earlier = view.versions.iter().skip(1).find(|version| version.bytes.is_some());
     html! {
         @if let Some(state) = &state.state { (block("State", state.as_bytes())) }
-        @else { p { "It remembers nothing." } }
+        @else { p { "It has no state." } }
         div.row {
             @if let Some(earlier) = earlier {
                 (roll_back.form(visit, &html! {

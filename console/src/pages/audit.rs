@@ -26,7 +26,8 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
                 "Who did what, the newest first. " code { "quorla audit verify" } " checks that no row was changed."
             }
             @else {
-                "This cluster writes no rows yet. An administrator changes that with " code { "quorla audit start" } "."
+                "The audit log of this cluster is off. An administrator can start it with " code { "quorla \
+                 audit start" } "."
             }
         }
         @if !page.rows.is_empty() {

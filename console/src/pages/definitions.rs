@@ -28,7 +28,7 @@ pub(super) async fn list(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     let main = html! {
         h1 { "Definitions" }
         p.lead {
-            "Pipelines, schedules, webhooks and readers of events. " code {
+            "Pipelines, schedules, webhooks and event triggers. " code {
                 "quorla apply FILE"
             } " creates and changes them."
         }

@@ -35,7 +35,9 @@ pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
     let main = html! {
         h1 { (subject) " " span.held[jobs > 0] { "stuck" } }
         @if jobs > 0 { (table(visit, &stuck)) }
-        @else if stuck.more { p.lead { "But the cluster has too many definitions or jobs to look at all of them." } }
+        @else if stuck.more {
+            p.lead { "Some may have been missed: the cluster has too many definitions or jobs to check them all." }
+        }
         @else if is_unused {
             p.lead { "No job was submitted in the last hour. Try " code { "quorla job run -- echo hi" } "." }
         }

@@ -135,7 +135,9 @@ fn actions(visit: &Visit, explained: &JobExplanation) -> Markup {
         } @else if retry.is_permitted(visit) {
             @let label = failed_step.map(|step| format!("Retry from {}", cut(&step.name, 30)));
             (retry.button(visit, label.as_deref().unwrap_or("Retry"), true))
-            @if job.is_array() || !run_steps.is_empty() || view.steps > 0 { small { "What succeeded is kept." } }
+            @if job.is_array() || !run_steps.is_empty() || view.steps > 0 {
+                small { "Steps and tasks that succeeded do not run again." }
+            }
         } @else { small { "Ask an operator to retry it." } }
     }
 }

@@ -92,7 +92,7 @@ impl Output {
         };
         output.problem = match tokio::time::timeout(READ_MAX, reading).await {
             Ok(Ok(true)) => None,
-            Ok(Ok(false)) => Some("later output is still to be loaded".to_owned()),
+            Ok(Ok(false)) => Some("more output has not been loaded yet".to_owned()),
             Ok(Err(error)) => Some(error.message),
             Err(_) => Some("the node with the output is slow, or does not answer".to_owned()),
         };
@@ -155,7 +155,7 @@ impl Output {
                         span.held { "This is not the end: " (user_text(problem)) ". " }
                     }
                     small {
-                        "Red lines came on standard error. "
+                        "Red lines are from standard error. "
                         a href=(address(TEXT, &[("id", &job.to_string())])) { "All output as text" }
                     }
                 }

@@ -156,7 +156,7 @@ fn limits(visit: &Visit, queue: &QueueView) -> Markup {
                 "Run at most"
             } input id="running" name="running" value=[running] placeholder="any" inputmode="numeric"; "at once"
         }
-        p.row { button { "Save limits" } small { "An empty field is no limit." } }
+        p.row { button { "Save limits" } small { "Leave a field empty for no limit." } }
     };
     action.form(visit, &fields)
 }

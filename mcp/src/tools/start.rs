@@ -54,7 +54,8 @@ pub(super) const RUN: Tool = Tool {
 
 pub(super) const RETRY: Tool = Tool {
     name: "retry",
-    description: "Run an ended job again as a new job. Steps that succeeded are not repeated. Returns as run does.",
+    description: "Run an ended job again as a new job. Steps that succeeded are not repeated. Returns the same as \
+                  the tool run.",
     effect: Effect::Starts,
     parameters: &[
         required("job", Kind::Text, "Id, or unique prefix of an id"),

@@ -97,7 +97,7 @@ fn against(status: &ClusterStatus, view: &MembersView, build: &Build) -> Vec<Str
     let mut against = Vec::new();
     if build.command_version < status.needs.command_version {
         against.push(format!(
-            "this program does not know commands of version {}, which were used: nodes can't go back to it",
+            "the cluster has used features of version {}, which this program does not know: nodes can't go back to it",
             status.needs.command_version
         ));
     }

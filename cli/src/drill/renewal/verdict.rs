@@ -78,7 +78,11 @@ impl Verdict {
         let probes = format!("{} ms of {} submits", self.outages.longest_ms, self.outages.accepted);
         row("longest between two accepted submits".to_owned(), probes, None);
         row("elections".to_owned(), self.elections.to_string(), None);
-        row("life of a certificate, time".to_owned(), format!("{}, {}", span(self.life_ms), span(self.lasts_ms)), None);
+        row(
+            "certificate lifetime, duration of the drill".to_owned(),
+            format!("{}, {}", span(self.life_ms), span(self.lasts_ms)),
+            None,
+        );
         let certificates: BTreeMap<&String, _> = self
             .watched
             .iter()

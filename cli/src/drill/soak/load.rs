@@ -155,7 +155,7 @@ async fn chatty_job(context: &Context) -> Result<(), String> {
             _ => {}
         }
     }
-    if bytes == CHATTY_BYTES { Ok(()) } else { Err(format!("{bytes} bytes came of {CHATTY_BYTES}")) }
+    if bytes == CHATTY_BYTES { Ok(()) } else { Err(format!("received {bytes} of {CHATTY_BYTES} bytes")) }
 }
 
 async fn array(context: &Context) -> Result<(), String> {

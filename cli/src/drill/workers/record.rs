@@ -38,7 +38,7 @@ impl Record {
         figures.must("fences_not_rising", "jobs whose fences do not rise", Amount::of(falling), Bound::NONE);
         let last = jobs.iter().filter(|job| self.is_of_last_call(job)).count();
         let all = Bound::Exactly(Amount::of(jobs.len()));
-        figures.must("results_of_last_call", "results that are of the last call", Amount::of(last), all);
+        figures.must("results_of_last_call", "results that come from the job's last call", Amount::of(last), all);
         figures.must("torn", "lines that can't be read", Amount::Count(self.torn), Bound::NONE);
         for worker in workers {
             let calls = Amount::Count(self.by_worker.get(*worker).copied().unwrap_or(0));

@@ -143,7 +143,7 @@ async fn a_revoked_or_expired_token_is_shut_out_with_what_it_has_open() {
 async fn the_administrators_token_is_replaced_on_a_members_machine() {
     let machines = founded().await;
     let own = ["token", "create", "--role", "admin", "--name", "admin", "--replace"];
-    machines.run(&own).await.refused(2, &["is the one that asks", "log in with it"]);
+    machines.run(&own).await.refused(2, &["can't replace itself", "log in with it"]);
     let reset = ["cluster", "reset-admin-token", "--config", &machines.config(0)];
     let admin = machines.run(&reset).await.done();
     eventually_holds("the former one is of no use", async || machines.run(&["token", "list"]).await.code == Some(4))

@@ -12,7 +12,8 @@ use quorla_ledger::{
 use crate::{answer::Dispatch, metrics, version};
 
 /// What to do where something may be done and can't be seen (R9).
-pub(super) const ASK_AGAIN: &str = "Ask again with the same ids; the cluster remembers them for a day.";
+pub(super) const ASK_AGAIN: &str =
+    "Repeating the request with the same ids is safe: the cluster remembers them for a day.";
 
 impl Dispatch {
     /// Proposes a job or an array. If its idempotency key is known, another start time is no conflict: a delay counts
@@ -77,7 +78,7 @@ impl Dispatch {
         if (led.is_none() || led != self.term_led())
             && let Err(error) = self.consensus.read(quorla_consensus::ReadLevel::Linearizable).await
         {
-            tracing::debug!(%error, "a write is done, and is not known to be applied here");
+            tracing::debug!(%error, "a write was committed, but may not be applied on this node yet");
         }
         self.applied_index()
     }
@@ -92,7 +93,7 @@ impl Dispatch {
             Ok(_) => Ok(self.applied_index()),
             Err(error) => Err(ErrorBody::new(
                 ErrorCode::OutcomeUnknown,
-                format!("{attempt}: it is done, but how it stands can't be seen here: {error}"),
+                format!("{attempt}: the change was made, but this node can't read the result: {error}"),
             )
             .hint(ASK_AGAIN)),
         }

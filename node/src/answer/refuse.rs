@@ -4,7 +4,7 @@ use quorla_client::{ErrorBody, ErrorCode, JobId};
 
 /// A reply that cannot answer what was asked: a bug, said without losing the connection.
 pub(super) fn unexpected(attempt: &str) -> ErrorBody {
-    ErrorBody::new(ErrorCode::Internal, format!("{attempt}: the ledger answered something else"))
+    ErrorBody::new(ErrorCode::Internal, format!("{attempt}: the ledger gave an unexpected reply"))
         .hint("This is a bug in Quorla; the node's log has more.")
 }
 
@@ -33,5 +33,5 @@ pub(super) fn unknown_attempt(job: JobId, number: u32, made: u32) -> ErrorBody {
 pub(super) fn bounded(attempt: &str, lengths: &[(&str, usize, usize)]) -> Result<(), ErrorBody> {
     let Some((what, length, most)) = lengths.iter().find(|(_, length, most)| length > most) else { return Ok(()) };
     let message = format!("{attempt}: the {what} is {length}, at most {most} is accepted");
-    Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Ask for less at once."))
+    Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Send a smaller request."))
 }

@@ -34,10 +34,7 @@ use quorla_ledger::{
 };
 use tokio::time::{Instant, timeout};
 
-use crate::answer::{
-    Dispatch, NO_LEADER, NO_LEADER_HINT,
-    refuse::{self, bounded},
-};
+use crate::answer::{Dispatch, NO_LEADER, NO_LEADER_HINT, refuse::bounded};
 
 /// Shorter than a client waits before it tries another node, which would not know the worker.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
@@ -75,7 +72,7 @@ impl Dispatch {
                 timeout(LEAVE_MAX, self.release_former_session(attempt, &key, Vec::new(), None)).await,
                 Ok(Ok(()))
             ) {
-                tracing::debug!("the former place of a worker goes with its lease");
+                tracing::debug!("a worker's former session was not released, and ends with its lease");
             }
             return Err(gone(attempt));
         };
@@ -138,7 +135,7 @@ impl Dispatch {
             Ok(Ok(false)) | Err(_) => {
                 let message = format!("{attempt}: the ledger has not answered yet");
                 Err(ErrorBody::new(ErrorCode::OutcomeUnknown, message)
-                    .hint("Report the same again: what is recorded stays as it is."))
+                    .hint("Send the same report again: repeating it is safe."))
             }
         }
     }
@@ -149,9 +146,9 @@ impl Dispatch {
         if let Some(session) = self.worker_session(principal, worker)
             && timeout(ANSWER_MAX, session.close()).await.is_err()
         {
-            return Err(ErrorBody::new(ErrorCode::Overloaded, format!("{attempt}: calls of it still run"))
+            return Err(ErrorBody::new(ErrorCode::Overloaded, format!("{attempt}: it still has running calls"))
                 .retry_after_ms(RETRY_AFTER_MS)
-                .hint("It gets no more; ask again until they have ended."));
+                .hint("It gets no new calls. Repeat the request until they have ended."));
         }
         Ok((self.applied_index(), Reply::WorkerClosed))
     }
@@ -184,13 +181,13 @@ impl Dispatch {
             OpenError::Refused(Refusal::NodeNameIsTaken) => {
                 let message = format!("{attempt}: another worker or node has this name");
                 ErrorBody::new(ErrorCode::InvalidRequest, message)
-                    .hint("Choose another one. That of a worker that was cut off is free within seconds.")
+                    .hint("Choose another name. The name of a disconnected worker becomes free within seconds.")
             }
             OpenError::Refused(Refusal::EpochIsStale) => {
-                let message = format!("{attempt}: one with this id is open already, or was");
+                let message = format!("{attempt}: this worker id is in use, or was used before");
                 ErrorBody::new(ErrorCode::WorkerIsGone, message).hint("Open it under another id.")
             }
-            OpenError::Refused(refusal) => refuse::refused(attempt, refusal),
+            OpenError::Refused(refusal) => refusal.to_error(attempt),
             OpenError::NoAnswer => ErrorBody::new(ErrorCode::NoQuorum, format!("{attempt}: {NO_LEADER}"))
                 .hint(NO_LEADER_HINT)
                 .leader(self.leader_address()),
@@ -233,8 +230,8 @@ fn standing(ledger: &Ledger, record: &NodeRecord) -> (u32, Option<String>) {
 }
 
 fn gone(attempt: &str) -> ErrorBody {
-    ErrorBody::new(ErrorCode::WorkerIsGone, format!("{attempt}: this node knows no such worker, or no more"))
-        .hint("Open it anew, under another id.")
+    ErrorBody::new(ErrorCode::WorkerIsGone, format!("{attempt}: this node has no session for this worker"))
+        .hint("Open it again with a new id.")
 }
 
 fn shown(page: Page) -> WorkPage {
@@ -252,8 +249,8 @@ fn called(start: Start) -> Call {
         job: order.job,
         fence: order.fence.0,
         attempt: number,
-        function: work.command.into_iter().next().unwrap_or_default(),
-        input: work.stdin.into(),
+        function: work.program.command.into_iter().next().unwrap_or_default(),
+        input: work.program.stdin,
         deadline_ms: deadline.map(|at| at.0),
         array_index: work.array_index,
         key: work.key,

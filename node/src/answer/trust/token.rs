@@ -32,18 +32,18 @@ impl Dispatch {
         let CreateToken { id: digest, name, role, life_ms, replaces, person, limits } = asked;
         let person = person.or_else(|| name.clone().filter(|name| name.contains('@')));
         let id = KeyId::parse(&digest).map(|key| TokenId(key.0)).ok_or_else(|| {
-            ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {digest:?} is no SHA-256 of a secret"))
+            ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {digest:?} is not a SHA-256 digest"))
         })?;
         let name = name.unwrap_or_else(|| format!("{role}-{}", &digest[..NAME_DIGITS]));
         // This replica may lag: whoever is shut out must not let itself in again.
         self.read(attempt, ReadLevel::Linearizable).await?;
         if !self.trust.lets_stay(&caller.peer) {
-            let message = format!("{attempt}: the caller's own token or key is of no use any more");
+            let message = format!("{attempt}: your token or key is no longer valid");
             return Err(ErrorBody::new(ErrorCode::Denied, message));
         }
         let former = self.trust.ledger().tokens().named(&name).map(|token| token.id);
         if replaces && former.is_some_and(|former| former.0 == caller.principal.0) {
-            let message = format!("{attempt}: the one that it would replace is the one that asks");
+            let message = format!("{attempt}: a token can't replace itself");
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint(OWN_TOKEN));
         }
         let life = life_ms.map(Millis);
@@ -75,11 +75,11 @@ impl Dispatch {
         self.read(attempt, ReadLevel::Linearizable).await?;
         let token = self.trust.ledger().tokens().named(&asked.name).cloned();
         let Some(token) = token else {
-            let message = format!("{attempt}: there is none with the name {:?}", asked.name);
-            return Err(ErrorBody::new(ErrorCode::NotFound, message).hint("See which there are: quorla token list"));
+            let message = format!("{attempt}: there is no token named {:?}", asked.name);
+            return Err(ErrorBody::new(ErrorCode::NotFound, message).hint("List the tokens: quorla token list"));
         };
         if token.id.0 == principal.0 {
-            return Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: it is the one that asks"))
+            return Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: a token can't revoke itself"))
                 .hint(OWN_TOKEN));
         }
         let led = self.term_led();

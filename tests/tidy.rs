@@ -5,6 +5,7 @@
 
 mod byte_fields;
 mod catch_alls;
+mod documents;
 mod exceptions;
 mod findings;
 mod graph;
@@ -60,6 +61,14 @@ fn no_file_names_a_machine() {
     let found =
         tree::text_files().iter().flat_map(|(path, text)| surroundings::no_machine_is_named(path, text)).collect();
     report(exceptions::settle(found, &[]));
+}
+
+#[test]
+fn every_reference_leads_somewhere() {
+    let files = documents::Files::new(&tree::files(), tree::text_files());
+    let checkers =
+        [documents::cited_rules_are_defined, documents::links_lead_somewhere, documents::named_sources_exist];
+    report(exceptions::settle(checkers.iter().flat_map(|check| check(&files)).collect(), &[]));
 }
 
 #[test]

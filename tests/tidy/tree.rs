@@ -12,17 +12,27 @@ const TEXT: &[&str] =
 
 /// All Rust files: path relative to the root, and text. What belongs to a release stays as it was, whatever the rules are.
 pub(super) fn rust_files() -> Vec<(String, String)> {
-    let is_released = |path: &str| path.strip_prefix("tests/released/").is_some_and(|below| below.contains('/'));
     text_files().into_iter().filter(|(path, _)| path.ends_with(".rs") && !is_released(path)).collect()
+}
+
+/// Whether the file lies in the folder of a release.
+pub(super) fn is_released(path: &str) -> bool {
+    path.strip_prefix("tests/released/").is_some_and(|below| below.contains('/'))
 }
 
 /// All files that people write.
 pub(super) fn text_files() -> Vec<(String, String)> {
+    let texts = files().into_iter().filter(|path| path.rsplit('/').next().is_some_and(is_text));
+    texts.map(|path| (path.clone(), read(&path))).collect()
+}
+
+/// The paths of all files, relative to the root.
+pub(super) fn files() -> Vec<String> {
     let root = root();
     let mut paths = Vec::new();
     walk(&root, &mut paths);
     paths.sort();
-    paths.iter().map(|path| (relative(&root, path), read_at(path))).collect()
+    paths.iter().map(|path| relative(&root, path)).collect()
 }
 
 /// One file by its path from the root.
@@ -53,7 +63,7 @@ fn walk(folder: &Path, paths: &mut Vec<PathBuf>) {
         }
         if path.is_dir() {
             walk(&path, paths);
-        } else if is_text(&name) {
+        } else {
             paths.push(path);
         }
     }

@@ -139,7 +139,7 @@ async fn a_leader_without_room_gives_up_and_a_majority_without_room_refuses_jobs
         let refused =
             eventually("each node refuses", async || client.submit(JobRequest::new(["true"])).await.err()).await;
         assert_eq!(refused.code(), "disk_is_low", "{refused}");
-        assert!(refused.hint().is_some_and(|hint| hint.contains("Free space")), "{refused}");
+        assert!(refused.hint().is_some_and(|hint| hint.contains("free space")), "{refused}");
     }
     trial.client.cancel(sleeps).await.expect("what makes room is never refused");
     assert_eq!(trial.ended(sleeps).await.state, JobState::Cancelled);

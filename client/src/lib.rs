@@ -27,18 +27,13 @@ mod array;
 mod client;
 pub mod clock;
 mod connection;
-#[doc(hidden)]
-pub mod datagrams;
 mod error;
 pub mod find;
 mod identity;
-#[doc(hidden)]
-pub mod job_ids;
 mod keeper;
 mod options;
 mod pinned;
 pub mod profile;
-pub mod retry;
 mod stall;
 mod steps;
 mod tls;

@@ -5,14 +5,17 @@
 use std::collections::BTreeMap;
 
 use quorla_actors::{messages::Work, planning::retention::Retention};
-use quorla_client::{QueueLimits, Rate};
+use quorla_api::{QueueLimits, Rate};
 use quorla_ledger::{
     array::PLACEHOLDER,
     command::Tasks,
     ids::JobId,
     limits::{FUNCTION_LABEL_PREFIX, TASKS_PER_PAGE},
     outcome::Exit,
-    spec::{Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Resources, Restart, RetryPolicy, Timeouts},
+    spec::{
+        Backoff, Constraint, Demand, JobSpec, Kill, LabelRule, Limits, Program, Resources, Restart, RetryPolicy,
+        Timeouts,
+    },
     units::{Bytes, MilliCpu, Millis},
 };
 
@@ -61,9 +64,9 @@ impl Behaviour {
 
     /// The behaviour that a command line asks for, or the input of a call.
     pub(super) fn read(work: &Work) -> Self {
-        let input = String::from_utf8_lossy(&work.stdin);
-        let given: Vec<&str> = match work.command.len() > 1 {
-            true => work.command.iter().map(String::as_str).collect(),
+        let input = String::from_utf8_lossy(work.program.stdin.as_bytes());
+        let given: Vec<&str> = match work.program.command.len() > 1 {
+            true => work.program.command.iter().map(String::as_str).collect(),
             false => input.split(' ').collect(),
         };
         let [_, runs_ms, failures, stubborn, steps] = given[..] else { panic!("not a line of ours: {given:?}") };
@@ -112,8 +115,8 @@ pub(super) fn call(dice: &mut Dice, now: Millis) -> JobSpec {
         constraints: vec![Constraint { label, rule: LabelRule::Exists }],
         node: None,
     };
-    let (command, stdin) = (vec![FUNCTION.to_owned()], behaviour.command().join(" ").into_bytes());
-    JobSpec { command, stdin, demand, key: Some(key(dice)), ..plain_spec(dice, now) }
+    let program = Program { stdin: behaviour.command().join(" ").as_str().into(), ..Program::new([FUNCTION]) };
+    JobSpec { program, demand, key: Some(key(dice)), ..plain_spec(dice, now) }
 }
 
 /// What a call leaves, if it succeeds.
@@ -167,7 +170,7 @@ pub(super) fn spec(dice: &mut Dice, now: Millis) -> JobSpec {
     let mut spec = plain_spec(dice, now);
     if dice.chance(150) {
         let steps = u32::try_from(dice.between(1, 3)).expect("few");
-        spec.command = Behaviour { runs_ms: dice.between(20, 500), steps, ..Behaviour::drawn(dice) }.command();
+        spec.program.command = Behaviour { runs_ms: dice.between(20, 500), steps, ..Behaviour::drawn(dice) }.command();
     } else if dice.chance(80) {
         spec.restart = Restart::Never;
         spec.retry.attempts_max = 1;
@@ -175,7 +178,7 @@ pub(super) fn spec(dice: &mut Dice, now: Millis) -> JobSpec {
     spec.key = dice.chance(200).then(|| key(dice));
     if dice.chance(200) {
         // As a node's dispatch says it for whoever demands a limit.
-        spec.limits.memory_bytes = Some(1 << 20);
+        spec.program.options.limits.memory_bytes = Some(1 << 20);
         spec.demand.constraints.push(Constraint { label: LIMITS_MEMORY.to_owned(), rule: LabelRule::Exists });
     }
     spec
@@ -186,7 +189,7 @@ pub(super) fn step_spec(dice: &mut Dice, now: Millis) -> JobSpec {
     let behaviour = Behaviour::drawn(dice);
     let steps = u32::from(dice.chance(150));
     let command = Behaviour { runs_ms: behaviour.runs_ms.min(4_000), steps, ..behaviour }.command();
-    JobSpec { command, not_before_ms: None, ..plain_spec(dice, now) }
+    JobSpec { program: Program::new(command), not_before_ms: None, ..plain_spec(dice, now) }
 }
 
 fn plain_spec(dice: &mut Dice, now: Millis) -> JobSpec {
@@ -194,13 +197,8 @@ fn plain_spec(dice: &mut Dice, now: Millis) -> JobSpec {
         name: "simulated".to_owned(),
         queue: queue(dice),
         priority: u8::try_from(dice.between(0, 3) * 10).expect("small"),
-        command: Behaviour::drawn(dice).command(),
-        env: BTreeMap::new(),
-        working_directory: None,
-        stdin: Vec::new(),
+        program: Program::new(Behaviour::drawn(dice).command()),
         demand: demand(dice),
-        limits: Limits::default(),
-        run_as: None,
         retry: retry(dice),
         timeouts: timeouts(dice),
         not_before_ms: dice.chance(120).then(|| now.0 + dice.between(500, 8_000)),
@@ -222,14 +220,20 @@ pub(super) fn spec_of_tasks(dice: &mut Dice, now: Millis) -> JobSpec {
     let runs_ms = dice.between(20, 2_500);
     let failures = if dice.chance(300) { 1 } else { 0 };
     let command = Behaviour { runs_ms, failures, stubborn: dice.chance(300), index: None, steps: 0 }.command();
-    JobSpec { command, key: None, restart: Restart::OnFailure, ..spec(dice, now) }
+    task_spec(command, dice, now)
 }
 
 /// The same of an array whose items say how long each runs, and which one it is.
 pub(super) fn spec_of_items(dice: &mut Dice, now: Millis) -> JobSpec {
-    let JobSpec { mut command, .. } = spec_of_tasks(dice, now);
+    let mut command = spec_of_tasks(dice, now).program.command;
     command[1] = PLACEHOLDER.to_owned();
-    JobSpec { command, key: None, restart: Restart::OnFailure, ..spec(dice, now) }
+    task_spec(command, dice, now)
+}
+
+fn task_spec(command: Vec<String>, dice: &mut Dice, now: Millis) -> JobSpec {
+    let mut task = JobSpec { key: None, restart: Restart::OnFailure, ..spec(dice, now) };
+    task.program.command = command;
+    task
 }
 
 /// Items of an array to be.

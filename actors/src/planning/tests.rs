@@ -18,7 +18,7 @@ use quorla_ledger::{
     memory::MemoryTables,
     outcome::{AttemptEnd, Exit, Tails, Usage},
     record::MetaRecord,
-    spec::{Backoff, Demand, JobSpec, Kill, Limits, Resources, RetryPolicy, Timeouts},
+    spec::{Backoff, Demand, JobSpec, Kill, Program, Resources, RetryPolicy, Timeouts},
     units::{Bytes, MilliCpu, Millis},
 };
 
@@ -65,13 +65,9 @@ impl World {
     }
 
     fn submit(&mut self, number: u128, not_before: Option<Millis>) -> JobId {
-        self.submit_spec(number, spec(not_before))
-    }
-
-    fn submit_spec(&mut self, number: u128, spec: JobSpec) -> JobId {
         let id = JobId::from_parts(self.now.0, number);
         let request = Request { principal: Principal([0; 32]), id, key: None };
-        let reply = self.apply(&Command::Submit(Submit { request, spec, seed: 0 }));
+        let reply = self.apply(&Command::Submit(Submit { request, spec: spec(not_before), seed: 0 }));
         assert!(matches!(reply, Reply::Submitted { .. }), "{reply:?}");
         id
     }
@@ -118,17 +114,12 @@ fn spec(not_before: Option<Millis>) -> JobSpec {
         name: "job".to_owned(),
         queue: "default".to_owned(),
         priority: 50,
-        command: vec!["/bin/true".to_owned()],
-        env: BTreeMap::new(),
-        working_directory: None,
-        stdin: Vec::new(),
+        program: Program::new(["/bin/true"]),
         demand: Demand {
             resources: Resources { slots: 1, ..Resources::default() },
             constraints: Vec::new(),
             node: None,
         },
-        limits: Limits::default(),
-        run_as: None,
         retry: RetryPolicy {
             attempts_max: 1,
             backoff: Backoff::Fixed { delay_ms: 0 },
@@ -266,7 +257,6 @@ fn expiries_of_jobs_go_in_several_commands_and_keep_nothing_else_waiting() {
     assert_eq!((jobs.len(), tasks(&others)), (3, vec![Task::ExpireEvents]));
     world.carry_out(others);
     world.submit(9_999_999, None);
-    world.now = world.now.after(super::RETENTION_PAUSE);
     assert_eq!(tasks(&world.retain()), [Task::ExpireEvents], "the jobs are still on their way");
     let replies = world.carry_out(jobs);
     assert!(replies.iter().all(|reply| matches!(reply, Reply::Expired { .. })), "{replies:?}");

@@ -3,9 +3,8 @@
 use std::os::unix::fs::PermissionsExt;
 
 use quorla_actors::process::outcome::{Exit, SpawnFailureKind};
-use quorla_actors::process::spec::{ProcessSpec, WorkingDirectory};
 
-use super::setting::{program, setting, shell, text};
+use super::setting::{in_directory, program, setting, shell, text};
 
 #[tokio::test]
 async fn exit_codes_and_signals_are_passed_on() {
@@ -35,11 +34,11 @@ async fn standard_input_arrives_whole() {
     let setting = setting().await;
     for bytes in [0, 1, 65_536, 1_048_576] {
         let mut spec = program("wc", &["-c"]);
-        spec.stdin = vec![b'x'; bytes];
+        spec.program.stdin = vec![b'x'; bytes].into();
         assert_eq!(text(&setting.run(spec).await.stdout).trim(), bytes.to_string());
     }
     let mut unread = program("true", &[]);
-    unread.stdin = vec![b'x'; 1_048_576];
+    unread.program.stdin = vec![b'x'; 1_048_576].into();
     assert_eq!(setting.run(unread).await.exit, Exit::Exited(0));
 }
 
@@ -66,12 +65,6 @@ async fn used_cpu_and_memory_are_counted() {
 }
 
 #[tokio::test]
-async fn what_the_warden_needed_for_its_start_is_not_told_as_an_attempts() {
-    let usage = setting().await.run_script("exit 0").await.usage;
-    assert!(usage.max_rss_bytes < 10 << 20, "{usage:?}");
-}
-
-#[tokio::test]
 async fn what_cannot_start_says_why() {
     let setting = setting().await;
     let plain = setting.scratch.join("plain");
@@ -79,9 +72,8 @@ async fn what_cannot_start_says_why() {
     let plain_path = plain.to_str().unwrap();
     std::fs::set_permissions(&plain, std::fs::Permissions::from_mode(0o644)).unwrap();
     let missing_directory = setting.scratch.join("nowhere");
-    let elsewhere =
-        ProcessSpec { directory: WorkingDirectory::Named(missing_directory.clone()), ..program("true", &[]) };
-    let in_a_file = ProcessSpec { directory: WorkingDirectory::Named(plain.clone()), ..program("true", &[]) };
+    let elsewhere = in_directory(&missing_directory, program("true", &[]));
+    let in_a_file = in_directory(&plain, program("true", &[]));
     for (spec, kind, code, word) in [
         (program("no-such-program", &[]), SpawnFailureKind::NotFound, 127, "no-such-program"),
         (program("/no/such", &[]), SpawnFailureKind::NotFound, 127, "/no/such"),

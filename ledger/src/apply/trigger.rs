@@ -246,7 +246,7 @@ impl<R: Records> Transaction<'_, R> {
         let VersionRecord { by, template: Template { mut spec, plan, .. }, .. } = self.current_version(record);
         let origin = Origin { definition: record.name.clone(), version: record.version, cause, run: None };
         spec.origin = Some(Box::new(origin));
-        let input = input.unwrap_or_else(|| take(&mut spec.stdin));
+        let input = input.unwrap_or_else(|| take(&mut spec.program.stdin).into_bytes());
         spec.set_input(input);
         NewRun { submitter: by, spec, progress: RunProgress::fresh(&plan), plan, retry_of: None }
     }
@@ -272,9 +272,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 }
 
+/// A run was checked with its definition, so only a quota or a lack of room can keep it from starting.
 const fn why_skipped(refusal: &Refusal) -> SkipReason {
-    match refusal {
-        Refusal::Token(_) => SkipReason::QuotaIsUsed,
-        _ => SkipReason::ClusterIsFull,
-    }
+    if matches!(refusal, Refusal::Token(_)) { SkipReason::QuotaIsUsed } else { SkipReason::ClusterIsFull }
 }

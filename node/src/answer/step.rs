@@ -171,13 +171,13 @@ impl Dispatch {
         };
         let Some(mut spec) = reading.spec(giver.id)? else { return Ok(None) };
         let is_relative = job.command.first().is_some_and(|program| program.contains('/') && !program.starts_with('/'));
-        job.working_directory = job.working_directory.take().or(spec.working_directory);
-        job.run_as = job.run_as.take().or(spec.run_as);
+        job.working_directory = job.working_directory.take().or(spec.program.working_directory);
+        spec.program.options.pass_to_step(job);
         // A variable of the step replaces an inherited one, whether either is a secret or not.
-        spec.env.retain(|variable, _| !job.secrets.contains_key(variable));
+        spec.program.env.retain(|variable, _| !job.secrets.contains_key(variable));
         spec.secrets.retain(|variable, _| !job.env.contains_key(variable));
         job.secrets = spec.secrets.into_iter().chain(std::mem::take(&mut job.secrets)).collect();
-        job.env = spec.env.into_iter().chain(std::mem::take(&mut job.env)).collect();
+        job.env = spec.program.env.into_iter().chain(std::mem::take(&mut job.env)).collect();
         let own = |label: &str| !label.starts_with(RESERVED_LABEL_PREFIX);
         job.constraints.extend(spec.demand.constraints.into_iter().filter(|constraint| own(&constraint.label)));
         if is_relative && job.working_directory.is_none() {
@@ -197,7 +197,7 @@ impl Dispatch {
         let waits = match self.propose(attempt, &command).await? {
             reply::Reply::StepsAwaited => true,
             reply::Reply::Refused(Refusal::StepsHaveEnded) => false,
-            reply::Reply::Refused(refusal) => return Err(refuse::refused(attempt, &refusal)),
+            reply::Reply::Refused(refusal) => return Err(refusal.to_error(attempt)),
             _ => return Err(refuse::unexpected(attempt)),
         };
         Ok((self.applied_since(led).await, StepsAwaited { waits }))
@@ -210,7 +210,7 @@ impl Dispatch {
         // This replica may not know yet that the job runs.
         self.reach(attempt, ReadLevel::Linearizable).await?;
         self.consensus.inspect(|ledger| match ledger.running(job) {
-            None => Err(refuse::refused(attempt, &Refusal::AttemptIsStale)),
+            None => Err(Refusal::AttemptIsStale.to_error(attempt)),
             Some(_) if ledger.may_suspend(principal, job) => Ok(()),
             Some(_) => {
                 let message = format!("{attempt}: a token with limits can only suspend jobs that it has submitted");
@@ -262,9 +262,10 @@ fn alone(attempt: &str, job: &JobRequest) -> Result<(), ErrorBody> {
 
 /// Tells whether a program still asks for the same. The order of keys in a function's input doesn't matter.
 fn digest(spec: &JobSpec) -> [u8; 16] {
-    let canonical = serde_json::from_slice::<Value>(&spec.stdin).ok().filter(|_| spec.demand.calls_function());
-    let stdin = canonical.map_or_else(|| spec.stdin.clone(), |value| sorted(value).to_string().into_bytes());
-    input_digest(&spec.command, &stdin)
+    let input = spec.program.stdin.as_bytes();
+    let canonical = serde_json::from_slice::<Value>(input).ok().filter(|_| spec.demand.calls_function());
+    let stdin = canonical.map_or_else(|| input.to_vec(), |value| sorted(value).to_string().into_bytes());
+    input_digest(&spec.program.command, &stdin)
 }
 
 fn sorted(value: Value) -> Value {
@@ -364,7 +365,7 @@ mod tests {
     fn the_order_of_keys_does_not_change_a_step() {
         let call = |input: &str| {
             let job = JobRequest::call("plan", &serde_json::from_str::<Value>(input).unwrap()).unwrap();
-            digest(&JobSpec { stdin: input.as_bytes().to_vec(), ..convert::spec(job) })
+            digest(&convert::spec(job.stdin(input)))
         };
         assert_eq!(call(r#"{"a": [{"x": 1, "y": 2}], "b": 3}"#), call(r#"{"b":3,"a":[{"y":2,"x":1}]}"#));
         assert_ne!(call(r#"{"a": [1, 2]}"#), call(r#"{"a": [2, 1]}"#));

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorla_consensus::{Consensus, Lane, ProposeError, ReadLevel};
+use quorla_ledger::Reply;
 use quorla_ledger::codec::{Decoded, decode_command};
 use quorla_ledger::extract::{Extract, OwnNode};
-use quorla_ledger::ids::{NodeId, NodeKey};
+use quorla_ledger::ids::NodeKey;
 use quorla_ledger::trust::Trust;
-use quorla_ledger::{Command, Reply};
 use quorla_platform::codec::{CodecError, decode, encode};
 use quorla_platform::transport::{Channel, Duplex, FrameSink, FrameSource, Peer, Transport as _, TransportError};
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, timeout};
 
 use super::RemoteLedger;
-use crate::gossip::{Company, Member};
+use crate::gossip::{Member, MemberList};
 use crate::identity::PeerCertificate;
 
 /// Between two looks whether there is something to tell, however much happens.
@@ -106,8 +106,8 @@ pub struct Teller {
     pub consensus: Consensus,
     /// Becomes true when this node stops: then listeners go to another member.
     pub closing: watch::Receiver<bool>,
-    /// Who is there, and hears here of those who ask.
-    pub company: Company,
+    /// The live nodes. Nodes that follow this one are announced through it.
+    pub member_list: MemberList,
     /// Whether this replica has been up to date since the node started.
     pub is_current: watch::Receiver<bool>,
 }
@@ -126,7 +126,7 @@ impl Teller {
             _ if self.is_behind() => Answer::Failed("this member has not got the ledger yet".to_owned()),
             Question::Follow(said) => {
                 let asker = Member::read(&said).filter(|asker| asker.key.0 == from.0);
-                let _voice = asker.map(|asker| self.company.speak_for(asker));
+                let _announced = asker.map(|asker| self.member_list.announce_as_proxy(asker));
                 return tokio::select! {
                     told = self.tell(from, duplex.sink.as_mut()) => told,
                     () = self.until_deaf(duplex.source.as_mut()) => Ok(()),
@@ -156,7 +156,7 @@ impl Teller {
 
     /// Resolves once a node that is told something ends the stream, or does not say any more that it hears.
     async fn until_deaf(&self, source: &mut dyn FrameSource) {
-        let silence_max = self.company.suspect_after().max(2 * QUIET_MAX);
+        let silence_max = self.member_list.suspect_after().max(2 * QUIET_MAX);
         while let Ok(Ok(Some(_))) = timeout(silence_max, source.recv()).await {}
     }
 
@@ -204,7 +204,7 @@ impl Teller {
         let (trust, node, command_version) = self
             .consensus
             .inspect(|ledger| (Arc::clone(ledger.trust()), ledger.own_node(&node), ledger.command_version()));
-        let (status, members) = (self.consensus.status(), self.company.members());
+        let (status, members) = (self.consensus.status(), self.member_list.members());
         let (status, members) = (status.borrow(), members.borrow());
         Seen {
             term: status.term,
@@ -217,8 +217,8 @@ impl Teller {
             // They come first.
             members: members
                 .iter()
-                .take_while(|member| !member.is_told)
-                .map(|member| Arc::clone(&member.said))
+                .take_while(|member| !member.is_proxied)
+                .map(|member| Arc::clone(&member.announcement))
                 .collect(),
         }
     }
@@ -226,7 +226,7 @@ impl Teller {
     async fn propose(&self, from: NodeKey, command: Vec<u8>) -> Answer {
         let own = self.consensus.inspect(|ledger| ledger.node_by_key(&from).map(|node| node.record().id));
         let is_allowed = match decode_command(&command) {
-            Decoded::Command(command) => is_of_itself(&command, from, own),
+            Decoded::Command(command) => command.is_self_report(from, own),
             Decoded::Undecodable | Decoded::UnknownVersion(_) => false,
         };
         if !is_allowed {
@@ -239,18 +239,6 @@ impl Teller {
             }
             Err(_) => Answer::Unanswered { retry_after_ms: None },
         }
-    }
-}
-
-/// Whether a command is one by which a node speaks of itself.
-fn is_of_itself(command: &Command, key: NodeKey, own: Option<NodeId>) -> bool {
-    match command {
-        Command::RegisterNode(registration) => registration.key == key,
-        Command::GuardNode { node, .. }
-        | Command::RetireNode { node, .. }
-        | Command::StopDrained { node }
-        | Command::LapseNode { node, .. } => own == Some(*node),
-        _ => false,
     }
 }
 
@@ -315,8 +303,9 @@ pub(super) async fn send(sink: &mut dyn FrameSink, word: &impl Serialize) -> Res
 
 #[cfg(test)]
 mod tests {
+    use quorla_ledger::Command;
     use quorla_ledger::disk::DiskLevel;
-    use quorla_ledger::ids::{Epoch, JobId};
+    use quorla_ledger::ids::{Epoch, JobId, NodeId};
 
     use super::*;
 
@@ -331,9 +320,9 @@ mod tests {
             (Command::StopTasks { array: JobId(1) }, false),
             (Command::MarkContentHash, false),
         ] {
-            assert_eq!(is_of_itself(&command, key, own), expected, "{command:?}");
+            assert_eq!(command.is_self_report(key, own), expected, "{command:?}");
         }
-        assert!(!is_of_itself(&Command::RetireNode { node: NodeId(1), epoch }, key, None));
+        assert!(!Command::RetireNode { node: NodeId(1), epoch }.is_self_report(key, None));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorla_client::{Cause, DefinitionChange, Noted, SkipReason};
+use quorla_api::{Cause, DefinitionChange, Noted, SkipReason};
 use quorla_ledger::{
     Reply,
     command::{DefinitionCommand, Delivery},
@@ -119,7 +119,9 @@ impl OneRunPerEvent {
         for (record, origin) in committed.new_runs() {
             let text = match &origin.cause {
                 Cause::Hook { delivery, .. } => delivery.clone().unwrap_or_default(),
-                Cause::Event(_) => String::from_utf8_lossy(&committed.specs[&record.id].stdin).into_owned(),
+                Cause::Event(_) => {
+                    String::from_utf8_lossy(committed.specs[&record.id].program.stdin.as_bytes()).into_owned()
+                }
                 Cause::Manual | Cause::Schedule { .. } => continue,
             };
             let fits = |owed: &Owed| owed.definition == origin.definition && text.contains(&owed.subject);

@@ -1,8 +1,6 @@
 //! The definitions and graphs that clients ask for. The name of a definition decides the kind of its trigger.
 
-use quorla_client::{
-    ClusterEvent, Definition, Hook, HookScheme, JobRequest, Missed, Schedule, StepTasks, Times, Trigger,
-};
+use quorla_api::{ClusterEvent, Definition, Hook, HookScheme, JobRequest, Missed, Schedule, StepTasks, Times, Trigger};
 use quorla_ledger::{
     command::GraphSpec,
     definition::Template,
@@ -82,7 +80,8 @@ fn step(dice: &mut Dice, earlier: &[PlannedStep], now: Millis) -> PlannedStep {
 /// A definition has many runs, so each must be over soon.
 fn short_spec(dice: &mut Dice, now: Millis) -> JobSpec {
     let command = Behaviour { runs_ms: dice.between(20, 1_200), ..Behaviour::drawn(dice) }.command();
-    let mut spec = JobSpec { command, ..step_spec(dice, now) };
+    let mut spec = step_spec(dice, now);
+    spec.program.command = command;
     spec.retry.attempts_max = spec.retry.attempts_max.min(2);
     spec
 }

@@ -116,8 +116,8 @@ stored: build ## at a release: records a sample of all that it stores in tests/r
 released: ## builds the newest release (or VERSION) from its commit, for the upgrade tests
 	@scripts/released.sh $(VERSION)
 
-tidy: build ## layering, sizes and banned words only
-	@$(in_env) cargo test --workspace --test all tidy::
+tidy: setup ## the rules of the source tree: layers, sizes, words and links
+	@$(in_env) QUORLA_TESTS_PACKAGES=quorla-tidy scripts/tests.sh
 
 sim: build ## the simulation: SEEDS=N many seeds, or SEED=N to replay one
 	@$(in_env) export QUORLA_SIM_SEEDS=$(SEEDS) $(if $(SEED),QUORLA_SIM_SEED=$(SEED)); \

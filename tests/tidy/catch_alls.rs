@@ -16,7 +16,7 @@ const ADVICE: &str = "name every variant, or use the tables in ledger/src/apply/
 
 /// No `match` over commands or refusals has a catch-all arm, and no function tests for several variants without a `match`.
 pub(super) fn commands_and_refusals_have_no_default(source: &Source) -> Vec<Finding> {
-    if !source.ships() {
+    if !source.ships() || !COMMANDS.iter().chain(REFUSALS).any(|name| source.text.contains(name)) {
         return Vec::new();
     }
     let code = Code::of(source);

@@ -64,6 +64,13 @@ impl Graph {
         self.reach([name.to_owned()].into(), |entry| entry.links.iter().collect())
     }
 
+    /// Everything that the tests of `name` are linked with, at any depth.
+    pub(super) fn reached_from_tests_of(&self, name: &str) -> BTreeSet<String> {
+        let own = &self.crates[name];
+        let direct: BTreeSet<String> = own.links.union(&own.other).cloned().collect();
+        &direct | &self.reach(direct.clone(), |entry| entry.links.iter().collect())
+    }
+
     /// Everything that building and testing the workspace needs.
     pub(super) fn reached_from_members(&self) -> BTreeSet<String> {
         self.reach(self.members.clone(), |entry| entry.links.iter().chain(&entry.other).collect())

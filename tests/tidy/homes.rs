@@ -26,8 +26,7 @@ pub(super) fn bincode_has_one_home(source: &Source) -> Vec<Finding> {
     if CODECS.contains(&source.path.as_str()) {
         return Vec::new();
     }
-    let told =
-        |index| source.finding("codec", index, "bincode is called in codec.rs of api, ledger and platform only");
+    let told = |index| source.finding("codec", index, "bincode is called in codec.rs of api, ledger and platform only");
     source.find(&["bincode"]).into_iter().map(told).collect()
 }
 
@@ -98,7 +97,7 @@ pub(super) fn metric_names_have_one_home(source: &Source) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::{bincode_has_one_home, clock_has_one_home, metric_names_have_one_home};
-    use crate::tidy::source::Source;
+    use crate::source::Source;
 
     #[test]
     fn bincode_outside_its_home_is_found() {

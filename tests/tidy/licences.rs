@@ -105,7 +105,7 @@ fn one(rest: &mut &[&str], allowed: &[String]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{Rules, dependencies_are_allowed, is_satisfied};
-    use crate::tidy::graph::{Crate, Graph};
+    use crate::graph::{Crate, Graph};
 
     const RULES: &str = r#"
         [licenses]

@@ -54,7 +54,7 @@ fn is_public(before: &[Token]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{file_names_an_idea, items_name_an_idea};
-    use crate::tidy::source::Source;
+    use crate::source::Source;
 
     #[test]
     fn empty_file_names_are_found() {

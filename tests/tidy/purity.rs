@@ -46,7 +46,7 @@ fn reaches_outside(source: &Source, index: usize) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use super::ledger_is_pure;
-    use crate::tidy::source::Source;
+    use crate::source::Source;
 
     fn found(path: &str, text: &str) -> usize {
         ledger_is_pure(&Source::parse(path, text)).len()

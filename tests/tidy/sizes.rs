@@ -75,7 +75,7 @@ fn is_const_argument(tokens: &[Token], index: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{file_is_short, functions_fit_a_screen};
-    use crate::tidy::source::Source;
+    use crate::source::Source;
 
     fn function(signature: &str, body_lines: usize) -> String {
         format!("{signature} {{\n{}}}\n", "    step();\n".repeat(body_lines))

@@ -82,7 +82,7 @@ pub(super) fn no_machine_is_named(path: &str, text: &str) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::{file_says_what_it_owns, no_machine_is_named, tests_take_any_port};
-    use crate::tidy::source::Source;
+    use crate::source::Source;
 
     #[test]
     fn a_file_without_an_opening_is_found() {

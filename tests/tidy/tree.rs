@@ -42,7 +42,7 @@ pub(super) fn read(path: &str) -> String {
 
 /// The folder of the workspace.
 pub(super) fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tests/ lies in the workspace").to_owned()
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("tests/tidy/ is in the workspace").to_owned()
 }
 
 fn read_at(path: &Path) -> String {

@@ -72,7 +72,7 @@ mod tests {
     use super::{
         imports_are_named, missing_files_are_told_from_unreadable_ones, no_word_is_banned, tests_do_not_sleep,
     };
-    use crate::tidy::source::Source;
+    use crate::source::Source;
 
     fn source(text: &str) -> Source {
         Source::parse("a/src/a.rs", text)

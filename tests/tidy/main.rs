@@ -2,6 +2,7 @@
 //!
 //! Every checker is a pure function from a file (or the dependency graph) to findings, and has tests of its own with
 //! samples that break the rule. Here they meet the real tree. What clippy can hold, clippy holds.
+#![allow(clippy::unwrap_used, reason = "all of this is test code: a panic is a red test with its line")]
 
 mod byte_fields;
 mod catch_alls;
@@ -22,6 +23,8 @@ mod tasks;
 mod tokens;
 mod tree;
 mod words;
+
+use std::collections::BTreeSet;
 
 use findings::Finding;
 use source::Source;
@@ -84,6 +87,16 @@ fn the_python_package_has_the_programs_version() {
 fn crates_depend_only_downwards() {
     let graph = graph::Graph::of_workspace();
     report(layers::edges_point_down(&graph).iter().map(Finding::to_string).collect());
+}
+
+/// `tests/features/Cargo.toml` says why.
+#[test]
+fn the_features_package_reaches_every_dependency() {
+    let graph = graph::Graph::of_workspace();
+    let reached = graph.reached_from_tests_of("quorla-features");
+    let needed = graph.members.iter().flat_map(|member| graph.reached_from_tests_of(member));
+    let missing: BTreeSet<String> = needed.filter(|name| !reached.contains(name)).collect();
+    assert!(missing.is_empty(), "tests/features/Cargo.toml does not lead to {missing:?}");
 }
 
 #[test]

@@ -110,7 +110,7 @@ async fn a_label_lets_a_waiting_job_start_and_survives_a_restart() {
     let labels = told(&shell, &["node", "label", &name, "rack-", "-o", "json"], 0).await;
     assert_eq!(serde_json::from_str::<Value>(&labels).unwrap()["operator_labels"], json!({"here": "yes"}));
     let refused = told(&shell, &["node", "label", &name, "quorla.run-as=any"], 2).await;
-    assert!(refused.contains("only nodes themselves set"), "{refused}");
+    assert!(refused.contains("only nodes set it"), "{refused}");
     let unknown = told(&shell, &["node", "label", "nobody", "a=b"], 3).await;
     assert!(unknown.contains("there is no node \"nobody\""), "{unknown}");
     trial.stop().await;

@@ -49,10 +49,11 @@ impl Refusal {
                 &format!("the id or idempotency key was used for another request, {first}"),
             )
             .hint("Use another key, or submit the very same job."),
-            Self::CommandIsTooNew { node } => {
-                error(ErrorCode::VersionUnsupported, &format!("{node} runs an older version, which does not know this"))
-                    .hint("Upgrade the other nodes first: quorla cluster upgrade check")
-            }
+            Self::CommandIsTooNew { node } => error(
+                ErrorCode::VersionUnsupported,
+                &format!("{node} runs an older version, which does not support this"),
+            )
+            .hint("Upgrade the other nodes first: quorla cluster upgrade check"),
             Self::DiskIsLow => error(ErrorCode::DiskIsLow, "the disk of the leader, or of most voters, is nearly full")
                 .retry_after_ms(DISK_RETRY_AFTER_MS)
                 .hint("Find the node with `quorla node list`, and free space there. Running jobs continue."),
@@ -69,35 +70,34 @@ impl Refusal {
                 ErrorCode::NotFound,
                 &format!("`after` names job {job}, which does not exist or is no longer kept"),
             ),
-            Self::LedgerIsFull => error(
-                ErrorCode::Overloaded,
-                &format!("{LIVE_JOBS_MAX} jobs have not ended, which is the most there may be"),
-            )
-            .hint("Wait until jobs have ended."),
+            Self::LedgerIsFull => {
+                error(ErrorCode::Overloaded, &format!("{LIVE_JOBS_MAX} jobs have not ended, which is the limit"))
+                    .hint("Wait until jobs have ended.")
+            }
             Self::DemandsAreExhausted => error(
                 ErrorCode::Overloaded,
                 &format!("live jobs can have at most {DEMANDS_MAX} combinations of queue, resources and constraints"),
             )
-            .hint("Let jobs share their resources and constraints."),
+            .hint("Use fewer different resource requests and constraints."),
             Self::QueuesAreExhausted => error(
                 ErrorCode::Overloaded,
-                &format!("{QUEUES_MAX} queues have jobs, are paused or have limits, which is the most there may be"),
+                &format!("{QUEUES_MAX} queues have jobs, are paused or have limits, which is the limit"),
             )
             .hint("Wait until some are empty, or use fewer queues."),
-            Self::PausedQueuesAreExhausted => error(
-                ErrorCode::Overloaded,
-                &format!("{QUEUES_PAUSED_MAX} queues are paused, which is the most there may be"),
-            )
-            .hint("Resume one: quorla queue resume NAME"),
-            Self::LimitedQueuesAreExhausted => error(
-                ErrorCode::Overloaded,
-                &format!("{QUEUES_LIMITED_MAX} queues have limits, which is the most there may be"),
-            ),
+            Self::PausedQueuesAreExhausted => {
+                error(ErrorCode::Overloaded, &format!("{QUEUES_PAUSED_MAX} queues are paused, which is the limit"))
+                    .hint("Resume one: quorla queue resume NAME")
+            }
+            Self::LimitedQueuesAreExhausted => {
+                error(ErrorCode::Overloaded, &format!("{QUEUES_LIMITED_MAX} queues have limits, which is the limit"))
+            }
 
             // Arrays.
             Self::ArraysAreExhausted => error(
                 ErrorCode::Overloaded,
-                &format!("{ARRAYS_MAX} arrays, or {LIVE_TASKS_MAX} tasks in arrays, have not ended, which is the most"),
+                &format!(
+                    "{ARRAYS_MAX} arrays, or {LIVE_TASKS_MAX} tasks in arrays, have not ended, which is the limit"
+                ),
             )
             .hint("Wait until arrays have ended, or put many small ones into one."),
             Self::UploadsAreExhausted => error(
@@ -112,9 +112,10 @@ impl Refusal {
             .hint("Submit the array again. An upload that is idle for too long is removed."),
             Self::NothingToRetry => error(ErrorCode::InvalidRequest, "every task of the array succeeded")
                 .hint("`quorla array submit` runs all of it again."),
-            Self::IdIsOfAnotherKind => {
-                error(ErrorCode::InvalidRequest, "the id is an array's where a job's belongs, or the other way round")
-            }
+            Self::IdIsOfAnotherKind => error(
+                ErrorCode::InvalidRequest,
+                "an array's id was given where a job's is expected, or the other way round",
+            ),
             Self::TaskIsOfAnArray => {
                 error(ErrorCode::InvalidRequest, "it is a task, and tasks are paused together, with their array")
                     .hint("`quorla array pause` holds the array; `quorla job cancel` stops the task.")
@@ -189,7 +190,7 @@ impl Refusal {
             .hint("Set it to another value, or change node.labels of the node."),
             Self::WorkersAreExhausted => error(
                 ErrorCode::Overloaded,
-                &format!("{WORKERS_MAX} workers, or {WORKERS_OF_ONE_MAX} of yours, are connected, which is the most"),
+                &format!("{WORKERS_MAX} workers, or {WORKERS_OF_ONE_MAX} of yours, are connected, which is the limit"),
             )
             .hint("Stop some, and give the others more slots: quorla worker list"),
             Self::VotersAreInvalid => {
@@ -201,11 +202,10 @@ impl Refusal {
                 ErrorCode::InvalidRequest,
                 "the previous rotation has not finished; there is one rotation at a time",
             )
-            .hint("See how far it is: quorla cluster ca"),
-            Self::RevocationsAreExhausted => error(
-                ErrorCode::Overloaded,
-                &format!("{REVOCATIONS_MAX} keys are revoked, which is the most there may be"),
-            ),
+            .hint("See its progress: quorla cluster ca"),
+            Self::RevocationsAreExhausted => {
+                error(ErrorCode::Overloaded, &format!("{REVOCATIONS_MAX} keys are revoked, which is the limit"))
+            }
             Self::KeyIsRevoked => error(ErrorCode::Denied, "the key is revoked"),
             Self::TokenIsUnknown => {
                 error(ErrorCode::Denied, "the token is for something else, has expired or was revoked")
@@ -219,7 +219,7 @@ impl Refusal {
             Self::TokenNameIsTaken => error(ErrorCode::InvalidRequest, "another token has this name")
                 .hint("Use another name, or replace that token: --replace"),
             Self::TokensAreExhausted => {
-                error(ErrorCode::Overloaded, &format!("there are {TOKENS_MAX} tokens, which is the most there may be"))
+                error(ErrorCode::Overloaded, &format!("there are {TOKENS_MAX} tokens, which is the limit"))
                     .hint("Revoke unused ones: quorla token list")
             }
 

@@ -163,7 +163,7 @@ impl Reader<'_> {
         let users = resources.run_as.as_deref().unwrap_or_default();
         self.check_range("resources.run_as", users.len(), 0..=RUN_AS_MAX);
         if users.iter().any(String::is_empty) {
-            self.invalid("resources.run_as", "an empty text is no user".to_owned());
+            self.invalid("resources.run_as", "the name of a user must not be empty".to_owned());
         }
         resources
     }

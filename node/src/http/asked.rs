@@ -84,7 +84,7 @@ impl Asked {
     /// A place for an answer without an end.
     pub(crate) fn stream(&self) -> Result<OwnedSemaphorePermit, Problem> {
         Arc::clone(&self.gateway.parts.streams).try_acquire_owned().map_err(|_| {
-            let message = format!("follow: {STREAMS_MAX} streams are open on this node, which is the most");
+            let message = format!("follow: {STREAMS_MAX} streams are open on this node, which is the limit");
             ErrorBody::new(ErrorCode::Overloaded, message).hint("Ask another node, or end some.").into()
         })
     }

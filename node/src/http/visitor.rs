@@ -64,7 +64,7 @@ impl ConsoleGate {
         let own = sessions.iter().filter(|token| token.person.as_ref() == Some(&person));
         let replaced: Vec<String> = own.skip(SESSIONS_OF_ONE_MAX - 1).map(|token| token.name.clone()).collect();
         if sessions.len() - replaced.len() >= SESSIONS_MAX {
-            let message = format!("log in: the cluster has {SESSIONS_MAX} sessions, which is the most");
+            let message = format!("log in: the cluster has {SESSIONS_MAX} sessions, which is the limit");
             return Err(
                 ErrorBody::new(ErrorCode::Overloaded, message).hint("A shorter oidc.session frees them sooner.")
             );

@@ -32,7 +32,7 @@ pub enum SpecRefusal {
     #[error("the command holds a NUL byte")]
     CommandHoldsNul,
     /// A variable's name is empty or holds `=`.
-    #[error("{0:?} is no name of an environment variable")]
+    #[error("{0:?} is not a valid name for an environment variable")]
     VariableNameIsInvalid(String),
     /// The named working directory is a relative path.
     #[error("the working directory {0:?} is not an absolute path")]

@@ -30,7 +30,7 @@ impl SpecFault {
                     "the name {name:?} has characters that are not allowed: use letters, digits, spaces and . _ - / :"
                 )
             }
-            Self::KeyIsInvalid(key) => format!("{key:?} is no name of a label or variable"),
+            Self::KeyIsInvalid(key) => format!("{key:?} is not a valid name for a label or variable"),
             Self::HasNul => "a text holds a NUL byte".into(),
             Self::PathIsRelative(path) => format!("the working directory {path:?} is not an absolute path"),
             Self::TooLittle { limit, least, actual } => {
@@ -39,13 +39,13 @@ impl SpecFault {
                     &format!("{} is {actual}, at least {least} is accepted", named(*limit)),
                 );
             }
-            Self::UserIsInvalid(name) => format!("{name:?} is no user to run as"),
-            Self::VariableIsReserved(name) => format!("the variable {name} is set by Quorla alone"),
+            Self::UserIsInvalid(name) => format!("{name:?} is not a valid user for run_as"),
+            Self::VariableIsReserved(name) => format!("the variable {name} is reserved for Quorla"),
             Self::TasksAreEmpty => "an array has at least one task, and its first index is not above its last".into(),
-            Self::LabelIsReserved(label) => format!("the label {label:?} is one that only nodes themselves set"),
-            Self::LabelIsAmbiguous(label) => format!("the label {label:?} is to be set and removed at once"),
+            Self::LabelIsReserved(label) => format!("the label {label:?} is reserved: only nodes set it"),
+            Self::LabelIsAmbiguous(label) => format!("the label {label:?} can't be both set and removed"),
             Self::FunctionIsInvalid(function) => {
-                format!("a constraint names the function {function}, and the job is no plain call of it")
+                format!("a constraint names the function {function}, but the job is not a plain call of it")
             }
             Self::JobKeyIsInvalid(key) => format!("the key {key:?} is empty, too long, or has a control character"),
             Self::QueueLimitsAreInvalid => "the limits of the queue are zero or too high".into(),
@@ -98,7 +98,7 @@ const fn named(limit: Limit) -> &'static str {
         Limit::IdempotencyKeyBytes => "the length of the idempotency key in bytes",
         Limit::Signal => "the kill signal",
         Limit::ReasonBytes => "the length of the reason in bytes",
-        Limit::Tasks => "the number of an array's tasks, or its last index and one,",
+        Limit::Tasks => "the number of an array's tasks, or its last index plus one,",
         Limit::ItemBytes => "the length of an item in bytes",
         Limit::ItemsBytes => "the size of all items in bytes",
         Limit::ItemsAtOnce => "the number of items in one request",

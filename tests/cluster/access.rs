@@ -124,7 +124,7 @@ async fn verify_finds_a_row_that_was_changed_on_disk() {
 
 #[tokio::test]
 async fn the_released_command_line_lists_tokens_with_new_roles() {
-    let Some(released) = Release::newest_program() else { return };
+    let Some(released) = Release::named("0.1.0").program() else { return };
     let trial = Trial::start(settings(1)).await;
     let terms = |name: &str, role| TokenTerms { name: Some(name.to_owned()), role, life_ms: None, replaces: false };
     let limits = TokenLimits { live_jobs_max: Some(1), ..TokenLimits::default() };

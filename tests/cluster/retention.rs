@@ -71,9 +71,9 @@ async fn history_under_load_stays_within_tight_bounds() {
 }
 
 #[tokio::test]
-async fn the_released_program_reads_a_state_with_range_deletions() {
-    let Some(released) = Release::newest_program() else { return };
-    let mut trial = Trial::start(Settings { slots: Some(0), ..settings(3) }).await;
+async fn a_released_state_with_range_deletions_is_read() {
+    let Some(released) = Release::named("0.2.0").program() else { return };
+    let mut trial = Trial::start(Settings { slots: Some(0), binary: Some(released), ..settings(3) }).await;
     for _ in 0..ROUNDS {
         let jobs = trial.client.submit_many((0..JOBS_A_ROUND).map(|_| JobRequest::new(["true"]))).await;
         try_join_all(jobs.into_iter().map(|job| trial.client.cancel(job.unwrap().job_id))).await.unwrap();
@@ -94,7 +94,7 @@ async fn the_released_program_reads_a_state_with_range_deletions() {
     let data_dir = trial.node(follower).data_dir.clone();
     assert!(range_deletions(&data_dir.join("state/0")) > 0, "the follower has written range deletions");
 
-    trial.node(follower).program(released);
+    trial.node(follower).program(quorla_tests::trial::program());
     trial.cluster.restart(follower).await.unwrap();
 
     trial.replicas_agree().await;

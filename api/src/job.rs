@@ -9,6 +9,8 @@ mod counted;
 mod function;
 mod notify;
 mod policy;
+// For the other crates of Quorla. It gains fields, so it is no part of the client's stable interface.
+#[doc(hidden)]
 pub mod program;
 mod read;
 mod secrets;

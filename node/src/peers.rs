@@ -32,7 +32,7 @@ impl PeerBook {
     pub fn beside(data_dir: &Path) -> Self {
         let path = data_dir.parent().unwrap_or(Path::new(".")).join("peers.toml");
         let book = read(&path).unwrap_or_else(|reason| {
-            tracing::warn!(path = %path.display(), %reason, "the peer book can't be read and is begun anew");
+            tracing::warn!(path = %path.display(), %reason, "the file of peer addresses can't be read; starting with an empty one");
             Book::default()
         });
         Self { shared: Arc::new(Shared { path: Mutex::new(Some(path)), book: Mutex::new(book) }) }
@@ -65,7 +65,7 @@ impl PeerBook {
         let Some(text) = self.book().text_if_changed() else { return };
         let beside = path.with_extension("new");
         if let Err(error) = fs::write(&beside, text).and_then(|()| fs::rename(&beside, path)) {
-            tracing::warn!(path = %path.display(), %error, "the peer book can't be written");
+            tracing::warn!(path = %path.display(), %error, "the file of peer addresses can't be written");
         }
     }
 

@@ -48,7 +48,8 @@ impl ConsensusReplica {
     pub fn new(consensus: Consensus, transport: Arc<dyn Transport>, clock: Arc<dyn Clock>) -> Self {
         let (sender, leadership) = watch::channel(Leadership::default());
         let tasks = Tasks::default();
-        tasks.supervise("leadership watch", follow(consensus.clone(), sender));
+        // It returns when consensus stops, and consensus reports its own failures.
+        tasks.supervise_finite("leadership watch", follow(consensus.clone(), sender));
         Self { consensus, transport, clock, leadership, tasks }
     }
 }

@@ -1,4 +1,4 @@
-//! The clocks as a trait: consensus and the actors never read the system's clocks themselves.
+//! The clocks as a trait: consensus and the actors never read the wall clock or the boot-time clock themselves.
 
 /// Where time comes from; the node implements it, tests script it.
 pub trait Clock: Send + Sync + 'static {

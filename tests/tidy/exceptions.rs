@@ -35,6 +35,12 @@ pub(super) const EXCEPTIONS: &[Exception] = &[
     },
     Exception {
         rule: "catch-all",
+        path: "ledger/src/apply/trigger.rs",
+        findings: 1,
+        why: "a run was checked with its definition, and apply must record a reason for whatever still refuses it",
+    },
+    Exception {
+        rule: "catch-all",
         path: "node/src/answer/change.rs",
         findings: 1,
         why: "`change_once` gets only jobs and arrays, and takes the specification out of either",

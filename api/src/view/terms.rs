@@ -63,6 +63,7 @@ pub struct JobTerms {
 }
 
 /// The terms of a job that has this program, and defaults for everything else.
+#[doc(hidden)]
 impl From<Program> for JobTerms {
     fn from(program: Program) -> Self {
         let Program { command: _, env, working_directory, stdin, options } = program;

@@ -33,7 +33,7 @@ pub(crate) enum Sender<'c> {
     /// A client. The limits of its token must cover what the command reaches.
     Client(Principal, Reach<'c>),
     /// A sender to which no limits of queues and names apply: the cluster itself, or a role whose tokens can't have limits.
-    /// If a client can send the command, its row says why this is safe.
+    /// If a token with the role `client` can send the command, its row says why this is safe.
     Unlimited,
     /// The node that the command is about, even if it has no ledger; or the cluster.
     Node(NodeId),

@@ -274,5 +274,8 @@ impl<R: Records> Transaction<'_, R> {
 
 /// A run was checked with its definition, so only a quota or a lack of room can keep it from starting.
 const fn why_skipped(refusal: &Refusal) -> SkipReason {
-    if matches!(refusal, Refusal::Token(_)) { SkipReason::QuotaIsUsed } else { SkipReason::ClusterIsFull }
+    match refusal {
+        Refusal::Token(_) => SkipReason::QuotaIsUsed,
+        _ => SkipReason::ClusterIsFull,
+    }
 }

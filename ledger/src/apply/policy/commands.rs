@@ -248,6 +248,8 @@ impl Command {
                 sender: Sender::Unlimited,
                 adds_work: false,
             },
+            // Administrators request it to compare the replicas. It changes no record, so it is no decision.
+            Self::MarkContentHash => Policy { check: None, audit: None, sender: Sender::Unlimited, adds_work: false },
 
             // The cluster's own bookkeeping. A command that a user asks for needs a row of its own.
             Self::Assign(_)
@@ -261,7 +263,6 @@ impl Command {
             | Self::BeginGeneration(_)
             | Self::RemoveNode { .. }
             | Self::AssertHash { .. }
-            | Self::MarkContentHash
             | Self::ExpireJobs { .. }
             | Self::ExpireRequests { .. }
             | Self::ExpireEvents { .. }

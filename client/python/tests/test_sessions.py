@@ -26,6 +26,7 @@ pytestmark = [
 SHELL = ["env", "PS1=remote$ ", "bash", "--norc"]
 TEXT = "".join(f"line {number}: 日本語 café e\u0301 end\n" for number in range(1, 100))
 HTOPRC = (
+    "hide_userland_threads=1\n"
     "fields=0 48 1\ncolumn_meters_0=Hostname\ncolumn_meter_modes_0=2\ncolumn_meters_1=Blank\ncolumn_meter_modes_1=2\n"
 )
 """Shows nothing that changes by itself."""

@@ -8,6 +8,7 @@ MAKEFLAGS += --no-print-directory
 SEEDS ?= 10000
 SEED ?=
 TEST ?=
+CRATE ?=
 VERSION ?=
 BENCH_SECONDS ?= 20
 BENCH_IN_FLIGHT ?= 1 64 256
@@ -41,8 +42,8 @@ help: ## this list
 setup: ## install what the build lacks, saying what and why (the others call it)
 	@scripts/setup.sh
 
-build: setup ## the whole workspace, tests and benches included, dev profile
-	@$(in_env) cargo build --workspace --all-targets
+build: setup ## the program and all tests, in the dev profile
+	@$(in_env) cargo build --workspace --bins --tests
 
 release: ## the program, at target/release/quorla
 	@scripts/setup.sh program
@@ -61,9 +62,12 @@ check: fmt-check ## the quick checks: formatting, and lints and tests of the pac
 	@echo '--- lints'
 	@$(in_env) cargo clippy $(addprefix --package ,quorla-features $(light_packages)) --tests -- -D warnings
 	@echo '--- tests'
-	@$(in_env) QUORLA_TESTS_PACKAGES='$(light_packages)' scripts/tests.sh
+	@$(in_env) QUORLA_SIM_SEEDS=100 QUORLA_TESTS_PACKAGES='$(light_packages)' scripts/tests.sh
 
-test: fmt-check clippy docs deny doctest tests test-python test-api ## everything that must be green (what .ci/run runs)
+test: fmt-check clippy deny tests doctest test-python test-api ## everything that must pass (.ci/run runs this)
+
+test-long: docs ## before a release: the Rust tests with more work, more seeds and the slowest ones; also takes TEST=name
+	@$(in_env) QUORLA_TESTS_LONG=1 QUORLA_SIM_SEEDS=$(SEEDS) NEXTEST_PROFILE=long scripts/tests.sh $(TEST)
 
 fmt: setup ## format the tree
 	@$(in_env) cargo fmt --all
@@ -90,9 +94,9 @@ doctest: setup
 	@echo '--- examples in the documentation'
 	@$(in_env) cargo test --workspace --doc
 
-tests: setup ## the Rust tests; TEST=name builds and runs only those with this in their name
+tests: setup ## the Rust tests; TEST=name builds and runs only those with this in their name, CRATE=ledger those of a crate
 	@echo '--- tests'
-	@$(in_env) scripts/tests.sh $(TEST)
+	@$(in_env) QUORLA_TESTS_PACKAGES='$(addprefix quorla-,$(CRATE))' scripts/tests.sh $(TEST)
 
 test-python: build ## the Python client and the console, against clusters of their own
 	@echo '--- the Python client and the console'
@@ -116,13 +120,15 @@ stored: build ## at a release: records a sample of all that it stores in tests/r
 released: ## builds the newest release (or VERSION) from its commit, for the upgrade tests
 	@scripts/released.sh $(VERSION)
 
+picture: release ## renews docs/console.png, the README's picture of the console
+	@$(with_release_program) scripts/python.sh picture
+
 tidy: setup ## the rules of the source tree: layers, sizes, words and links
 	@$(in_env) QUORLA_TESTS_PACKAGES=quorla-tidy scripts/tests.sh
 
-sim: build ## the simulation: SEEDS=N many seeds, or SEED=N to replay one
-	@$(in_env) export QUORLA_SIM_SEEDS=$(SEEDS) $(if $(SEED),QUORLA_SIM_SEED=$(SEED)); \
-	  if command -v cargo-nextest >/dev/null; then cargo nextest run --workspace --profile sim; \
-	  else cargo test --workspace --test sim -- --nocapture; fi
+sim: setup ## the simulation: SEEDS=N many seeds, or SEED=N to replay one
+	@$(in_env) QUORLA_SIM_SEEDS=$(SEEDS) QUORLA_SIM_SEED=$(SEED) QUORLA_TESTS_PACKAGES=quorla-sim NEXTEST_PROFILE=sim \
+	  scripts/tests.sh $(if $(SEED),every_seed)
 
 demo: release ## three nodes, real jobs, the leader killed in the middle, a verdict
 	@$(quorla) $(DEMO)
@@ -168,7 +174,7 @@ compare: release ## the speed of submits and calls, relative to BEFORE, another 
 prove-life: build release ## a cluster grows, loses voters, moves and shrinks under RATE submits a second (root: it makes namespaces)
 	@$(in_env) QUORLA_LIFE_RATE=$(RATE) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::life/)'
 
-prove-restore: build release ## JOBS jobs, all disks wiped, and the cluster begun anew from its backup
+prove-restore: build release ## JOBS jobs, all disks wiped, and the cluster restored from its backup
 	@$(in_env) QUORLA_RESTORE_JOBS=$(JOBS) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::backup::all_disks/)'
 
 prove-graph: JOBS = 1000

@@ -42,7 +42,7 @@ case "$what" in
         "$python" -m ruff format --check --quiet --config pyproject.toml . "$picture"
         "$python" -m ruff check --quiet --config pyproject.toml . "$picture"
         "$python" -m mypy --cache-dir "$venv/mypy" --no-error-summary src tests "$picture"
-        "$python" -m pytest
+        "$python" -m pytest --numprocesses 3 --dist loadfile
         ;;
     api) "$python" tests/api.py ;;
     surface) "$python" tests/surface.py "$2" ;;

@@ -86,8 +86,8 @@ want_ccache() {
 
 want_xz() {
     has xz && return 0
-    can_install || { say "no xz and no root to install it: tests of upgrades from the released program are left out"; return 0; }
-    say "installing xz-utils: the released program, which upgrades are tested with, is packed with it"
+    can_install || { say "no xz and no root to install it: .ci/run leaves out the tests of upgrades"; return 0; }
+    say "installing xz-utils: .ci/run unpacks the released programs with it"
     refresh_packages
     apt_install xz-utils || say "that failed; going on without it"
 }

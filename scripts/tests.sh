@@ -49,7 +49,12 @@ export QUORLA_TESTS_LEFT_OUT=$target/tests-left-out
 : >"$QUORLA_TESTS_LEFT_OUT"
 trap 'sort -u "$QUORLA_TESTS_LEFT_OUT"' EXIT
 if command -v cargo-nextest >/dev/null; then
-    cargo nextest run "${selection[@]}" "$@"
+    # Many tests wait for timeouts of the nodes, so one more than there are processors keeps the machine busy.
+    NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} cargo nextest run "${selection[@]}" "$@"
 else
-    cargo test "${selection[@]}" --tests "$@"
+    # The nearest that cargo has to .config/nextest.toml.
+    options=(--test-threads=2)
+    [ "${NEXTEST_PROFILE:-}" = long ] || options+=(--skip each_ledger_is_compared)
+    [ "${NEXTEST_PROFILE:-}" != sim ] || options+=(--nocapture)
+    cargo test "${selection[@]}" --tests "$@" -- "${options[@]}"
 fi

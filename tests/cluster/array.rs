@@ -9,28 +9,29 @@ use quorla_client::{ArrayRequest, JobId, JobRequest, JobState, ListQuery};
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::http;
+use quorla_tests::size::sized;
 use quorla_tests::trial::{Trial, results, settings, with_short_leases};
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 
-const TASKS: u32 = 2_000;
 const LOOKS_IN_FLIGHT: usize = 64;
 
 #[tokio::test]
 async fn every_task_has_one_result_though_the_leader_dies() {
+    let count: u32 = sized(600, 2_000);
     let mut trial = Trial::start(with_short_leases(settings(3))).await;
-    let request = ArrayRequest::range(JobRequest::new(["true"]), 0, TASKS - 1);
+    let request = ArrayRequest::range(JobRequest::new(["true"]), 0, count - 1);
     let array = trial.client.submit_array(request).await.unwrap().job_id;
     let ended = async |trial: &Trial| trial.client.array_status(array).await.map_or(0, |array| array.tasks.ended());
-    eventually_holds("some have ended", async || ended(&trial).await > TASKS / 10).await;
+    eventually_holds("some have ended", async || ended(&trial).await > count / 10).await;
     let leader = trial.leader().await;
     trial.node(leader).kill().await.unwrap();
     trial.cluster.restart(leader).await.unwrap();
-    eventually_holds("all have ended", async || ended(&trial).await == TASKS).await;
+    eventually_holds("all have ended", async || ended(&trial).await == count).await;
 
     let tasks = trial.client.array_status(array).await.unwrap().tasks;
-    assert_eq!((tasks.succeeded, tasks.all()), (TASKS, TASKS), "{tasks:?}");
-    let mut views = futures::stream::iter(0..TASKS)
+    assert_eq!((tasks.succeeded, tasks.all()), (count, count), "{tasks:?}");
+    let mut views = futures::stream::iter(0..count)
         .map(|index| trial.client.info(array.task(index).unwrap()))
         .buffer_unordered(LOOKS_IN_FLIGHT);
     let mut fences = BTreeSet::new();

@@ -13,12 +13,12 @@ use quorla_tests::command::Shell;
 use quorla_tests::eventually::{eventually, eventually_holds};
 use quorla_tests::gate::Gate;
 use quorla_tests::http;
+use quorla_tests::size::sized;
 use quorla_tests::trial::{Trial, settings, with_short_leases};
 use serde_json::Value;
 
 /// How many jobs are in the ledger; `make prove-restore` has more.
 const JOBS: &str = "QUORLA_RESTORE_JOBS";
-const JOBS_DEFAULT: usize = 2_048;
 const BATCH: usize = 256;
 
 #[tokio::test]
@@ -33,7 +33,7 @@ async fn all_disks_are_wiped_and_the_cluster_begins_anew_from_its_backup() {
         shell.run(&all).output().await.unwrap()
     };
 
-    let count = std::env::var(JOBS).map_or(JOBS_DEFAULT, |jobs| jobs.parse().expect("a number of jobs"));
+    let count = std::env::var(JOBS).map_or(sized(512, 2_048), |jobs| jobs.parse().expect("a number of jobs"));
     let mut jobs = Vec::new();
     while jobs.len() < count {
         jobs.extend(submit(&trial, BATCH.min(count - jobs.len())).await);

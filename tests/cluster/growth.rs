@@ -8,6 +8,7 @@ use quorla_tests::eventually::eventually_holds;
 use rustix::process::Signal;
 use serde_json::Value;
 
+/// Only `make test-long` runs it (`.config/nextest.toml`).
 #[tokio::test]
 async fn each_ledger_is_compared_with_a_new_cluster_that_is_removed_too() {
     let (shell, temporary) = (Shell::of_nobody(), tempfile::tempdir().unwrap());

@@ -3,18 +3,18 @@
 use quorla_client::{DrainTerms, JobRequest, MemberRole, MemberView, RemovalTerms};
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::site::Site;
+use quorla_tests::size::sized;
 use quorla_tests::steady::Steady;
 use quorla_tests::verdict;
 
 /// How many submits a second; `make prove-life` has more.
 const RATE: &str = "QUORLA_LIFE_RATE";
-const RATE_DEFAULT: u32 = 40;
 
 #[tokio::test]
 async fn a_cluster_grows_loses_two_voters_for_good_moves_and_shrinks_and_nothing_is_lost() {
     let impatient = [("LEASE__TTL", "3s"), ("LEASE__SKEW", "500ms"), ("CLUSTER__REPLACE_AFTER", "5s")];
     let Some(mut site) = Site::start_told(3, &impatient).await else { return };
-    let rate = std::env::var(RATE).map_or(RATE_DEFAULT, |rate| rate.parse().expect("a number of submits"));
+    let rate = std::env::var(RATE).map_or(sized(10, 40), |rate| rate.parse().expect("a number of submits"));
     let steady = Steady::start(&site.client, rate, &JobRequest::new(["true"]));
 
     for _ in 0..4 {

@@ -15,6 +15,7 @@ use quorla_tests::disk::lines_with;
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::load::Load;
 use quorla_tests::released::Release;
+use quorla_tests::size::sized;
 use quorla_tests::trial::{Trial, program, settings};
 use serde_json::Value;
 use work::Work;
@@ -108,7 +109,7 @@ async fn a_released_cluster_is_upgraded_and_goes_back_and_nothing_is_lost() {
     work.goes_on().await;
     assert_eq!(Build::own().roll(&mut trial, async || work.goes_on().await).await, 3);
     assert_eq!(Build::of(released).roll(&mut trial, async || work.goes_on().await).await, 3);
-    work.comes_to(std::env::var("QUORLA_UPGRADE_JOBS").map_or(500, |jobs| jobs.parse().unwrap())).await;
+    work.comes_to(sized(500, 10_000)).await;
     let jobs = work.stop().await;
     trial.all_have_one_result(&jobs).await;
     trial.replicas_agree().await;
@@ -170,7 +171,7 @@ async fn gpus_are_used_once_all_nodes_are_upgraded_from_the_first_release() {
 #[tokio::test]
 async fn three_nodes_roll_to_the_next_version_and_back_and_nothing_is_lost() {
     let mut trial = Trial::start(settings(3)).await;
-    let load = Load::start(&trial.client, 12, &JobRequest::new(["sh", "-c", "sleep 0.1; echo done"]));
+    let load = Load::start(&trial.client, sized(4, 12), &JobRequest::new(["sh", "-c", "sleep 0.1; echo done"]));
     load.so_many_more(20).await;
     for build in [Build::next(), Build::own()] {
         assert_eq!(build.roll(&mut trial, async || load.so_many_more(10).await).await, 3);

@@ -11,6 +11,7 @@ use quorla_tests::eventually::{eventually, eventually_holds};
 use quorla_tests::http;
 use quorla_tests::load::Load;
 use quorla_tests::pulse::Pulse;
+use quorla_tests::size::sized;
 use quorla_tests::trial::{Trial, settings, with, with_short_leases};
 
 use super::bad_input::stranger::{NODE, Stranger, of_node};
@@ -46,7 +47,7 @@ fn name(trial: &Trial, position: usize) -> String {
 async fn voters_become_more_and_fewer_under_load() {
     let trial = Trial::start(Settings { voters: Some(3), ..settings(5) }).await;
     let shell = Shell::of(&trial);
-    let (load, pulse) = (Load::start(&trial.client, 12, &short_job()), Pulse::start(&trial.client));
+    let (load, pulse) = (Load::start(&trial.client, sized(4, 12), &short_job()), Pulse::start(&trial.client));
     load.so_many_more(50).await;
     pulse.tell("nothing happens");
     let would = told(&shell, &["cluster", "voters", "5", "--dry-run"], 0).await;
@@ -98,7 +99,7 @@ async fn a_wait_for_the_voters_warns_about_one_that_is_down() {
 async fn a_dead_voter_is_replaced_and_once_removed_it_is_refused_everywhere() {
     let mut trial = Trial::start(impatient(4, 3)).await;
     let shell = Shell::of(&trial);
-    let (load, pulse) = (Load::start(&trial.client, 8, &short_job()), Pulse::start(&trial.client));
+    let (load, pulse) = (Load::start(&trial.client, sized(3, 8), &short_job()), Pulse::start(&trial.client));
     load.so_many_more(20).await;
     let leader = trial.leader().await;
     let before = voters(&trial).await;
@@ -155,7 +156,7 @@ async fn a_dead_voter_is_replaced_and_once_removed_it_is_refused_everywhere() {
 async fn a_leader_that_leaves_hands_over_loses_its_vote_and_is_forgotten() {
     let mut trial = Trial::start(impatient(4, 3)).await;
     let shell = Shell::of(&trial);
-    let (load, pulse) = (Load::start(&trial.client, 8, &short_job()), Pulse::start(&trial.client));
+    let (load, pulse) = (Load::start(&trial.client, sized(3, 8), &short_job()), Pulse::start(&trial.client));
     load.so_many_more(20).await;
     let leaver = trial.leader().await;
     let leavers_name = name(&trial, leaver);

@@ -23,6 +23,7 @@ pub mod relay;
 pub mod released;
 pub mod seed;
 pub mod site;
+pub mod size;
 pub mod small_disk;
 pub mod steady;
 pub mod trial;

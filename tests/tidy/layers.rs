@@ -103,7 +103,7 @@ const LAYERS: &[Layer] = &[
 ];
 
 /// These look at everything, and nothing looks at them.
-const ON_TOP: &[&str] = &["quorla-tests", "quorla-features", "quorla-benches"];
+const ON_TOP: &[&str] = &["quorla-tests", "quorla-features", "quorla-tidy", "quorla-benches"];
 
 /// Every edge of the workspace is one that the layers allow.
 pub(super) fn edges_point_down(graph: &Graph) -> Vec<Finding> {

@@ -7,11 +7,11 @@ use quorla_client::{JobId, JobRequest, ListQuery};
 use quorla_tests::disk::lines_with;
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::load::more_than_a_log_keeps;
+use quorla_tests::size::sized;
 use quorla_tests::trial::{Trial, settings, with};
 
-/// So many bytes that there are several snapshots.
-const JOBS: usize = 650;
-const PAYLOAD_BYTES: usize = 8 << 10;
+/// Enough for several snapshots.
+const FILL_BYTES: usize = 5_200 << 10;
 /// Later than any test runs.
 const IN_A_DAY_MS: u64 = 86_400_000;
 
@@ -37,9 +37,10 @@ async fn a_snapshot_that_fails_costs_nothing_and_a_damaged_one_is_never_installe
 /// Jobs that wait until tomorrow, so they start no process.
 async fn fill(trial: &Trial) -> Vec<JobId> {
     let not_before_ms = Some(quorla_client::clock::wall_ms() + IN_A_DAY_MS);
-    let job = JobRequest { not_before_ms, ..JobRequest::new(["true"]).stdin(vec![b'x'; PAYLOAD_BYTES]) };
+    let count = sized(50, 650);
+    let job = JobRequest { not_before_ms, ..JobRequest::new(["true"]).stdin(vec![b'x'; FILL_BYTES / count]) };
     let mut jobs = Vec::new();
-    for _ in 0..JOBS {
+    for _ in 0..count {
         jobs.push(trial.client.submit(job.clone()).await.unwrap().job_id);
     }
     jobs

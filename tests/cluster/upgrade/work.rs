@@ -10,6 +10,7 @@ use quorla_client::{ArrayRequest, JobId, JobRequest};
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::load::{Caller, Load};
+use quorla_tests::size::sized;
 use quorla_tests::trial::Trial;
 use serde_json::json;
 use tokio::process::Child;
@@ -49,7 +50,7 @@ impl Work {
         let array = ArrayRequest::range(JobRequest::new(["true"]), 0, TASKS - 1);
         Self {
             commands: Load::start(client, 4, &JobRequest::new(["sh", "-c", "sleep 0.1; echo done"])),
-            calls: Load::start(client, 16, &call),
+            calls: Load::start(client, sized(4, 16), &call),
             arrays: Load::by(1, &(client.clone(), array)),
             arrays_of_program: Load::by(1, &Program(Arc::new(Shell::of(trial).with_program(other)))),
             workers: workers.map(|(name, program)| Worker::start(trial, name, program, record.path())),

@@ -23,6 +23,8 @@ neutral_paths=(quorla cargo rust build)
 say() { printf 'package: %s\n' "$*"; }
 die() { printf 'package: %s\n' "$*" >&2; exit 1; }
 
+[[ "$(printf %s "${own_paths[@]}")" != *[[:space:]]* ]] || die "build scripts can't handle the spaces in one of these paths: ${own_paths[*]}"
+
 case $machine in
     x86_64) conda=64 debian=amd64 ;;
     # jemalloc refuses to run on a kernel with larger pages than it was built for, and some ARM kernels use 64 KiB.
@@ -57,13 +59,16 @@ compile() { # further flags for rustc
     mkdir -p "$out/static"
     ln -sf "$(realpath "$("$cxx" -print-file-name=libstdc++.a)")" "$out/static/libstdc++.a"
     flags+=("-Lnative=$out/static" -Clink-arg=-static-libgcc)
+    # conda-forge's gcc would add its own folder to the program's search path for libraries.
+    [ -z "$tools" ] || flags+=(-Clink-arg=-specs=builtin.specs)
     for at in "${!own_paths[@]}"; do
         flags+=("--remap-path-prefix=${own_paths[at]}=${neutral_paths[at]}")
         c_flags+=("-ffile-prefix-map=${own_paths[at]}=${neutral_paths[at]}")
     done
     # With --target, build scripts and macros are compiled without these flags.
-    env "CC_$target=$cache$cc" QUORLA_CXX="$cxx" "AR_$target=${tools}ar" "CARGO_TARGET_${target^^}_LINKER=$cc" \
-        "CFLAGS_$target=${c_flags[*]}" CARGO_ENCODED_RUSTFLAGS="$(IFS=$'\x1f'; echo "${flags[*]}")" \
+    env "CC_$target=$cache$cc" "CXX_$target=$PWD/scripts/cxx.sh" QUORLA_CXX="$cxx" "CFLAGS_$target=${c_flags[*]}" \
+        "AR_$target=${tools}ar" "CARGO_TARGET_${target^^}_LINKER=$cc" \
+        CARGO_ENCODED_RUSTFLAGS="$(IFS=$'\x1f'; echo "${flags[*]}")" \
         cargo build --locked --release --package quorla-cli --target "$triple" --target-dir "$out/build"
 }
 
@@ -81,7 +86,8 @@ build() {
     fi
     "${tools}strip" -o "$out/quorla" "$program"
     for path in "${own_paths[@]}"; do
-        ! grep -qF "$path/" "$out/quorla" || die "the program contains $path, a path of this machine"
+        # A path such as /src is a part of many others.
+        [[ "$path" != /*/* ]] || ! grep -qF "$path/" "$out/quorla" || die "the program contains $path, a path of this machine"
     done
     glibc=$("${tools}objdump" -T "$out/quorla" | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
     glibc=${glibc#GLIBC_}

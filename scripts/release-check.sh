@@ -17,6 +17,10 @@ grep -q "^## \[$version\] - 20[0-9-]*$" CHANGELOG.md || object "CHANGELOG.md has
 
 make --no-print-directory package
 scripts/try-packages.sh || object "a package does not work"
+# Without the earlier programs, the upgrade tests would be left out.
+for release in tests/released/*/; do scripts/released.sh "$(basename "$release")"; done
+QUORLA_TESTS_RELEASED=$(realpath "${CARGO_TARGET_DIR:-target}/released")
+export QUORLA_TESTS_RELEASED QUORLA_TESTS_EXPECT=released${QUORLA_TESTS_EXPECT:+,$QUORLA_TESTS_EXPECT}
 make --no-print-directory test || object "make test is red; it holds both promises"
 make --no-print-directory test-long || object "make test-long is red"
 

@@ -16,7 +16,9 @@ class Window:
     """See the module."""
 
     def __init__(self, environment: dict[str, str], columns: int = 90, rows: int = 20) -> None:
-        self._environment = {**environment, "LC_ALL": "C.UTF-8"}
+        # pytest's worker processes have these two, and programs would prefer them to the window's size.
+        others = {name: value for name, value in environment.items() if name not in ("COLUMNS", "LINES")}
+        self._environment = {**others, "LC_ALL": "C.UTF-8"}
         self._size = ["-x", str(columns), "-y", str(rows)]
 
     def __enter__(self) -> Window:

@@ -59,8 +59,6 @@ compile() { # further flags for rustc
     mkdir -p "$out/static"
     ln -sf "$(realpath "$("$cxx" -print-file-name=libstdc++.a)")" "$out/static/libstdc++.a"
     flags+=("-Lnative=$out/static" -Clink-arg=-static-libgcc)
-    # conda-forge's gcc would add its own folder to the program's search path for libraries.
-    [ -z "$tools" ] || flags+=(-Clink-arg=-specs=builtin.specs)
     for at in "${!own_paths[@]}"; do
         flags+=("--remap-path-prefix=${own_paths[at]}=${neutral_paths[at]}")
         c_flags+=("-ffile-prefix-map=${own_paths[at]}=${neutral_paths[at]}")
@@ -149,6 +147,8 @@ CONTROL
 scripts/setup.sh program
 source .tools/env.sh
 find_compiler
+# conda-forge's gcc would add its own folder to the program's search path for libraries.
+[ -z "$tools" ] || sed -i 's/-rpath [^ }]*//' "$("${tools}cc" -print-file-name=specs)"
 build
 scripts/licences.sh > "$licences"
 wheel

@@ -128,7 +128,7 @@ docs: setup ## documentation of our crates, warnings are errors
 deny: setup ## licences, banned crates and sources, where cargo-deny is installed
 	@echo '--- dependencies'
 	@$(in_env) if scripts/needs.sh require cargo-deny 'make deny (the tidy test checks the same rules)'; \
-	  then cargo deny --offline check licenses bans sources; else [ $$? = 77 ]; fi
+	  then cargo deny --locked check licenses bans sources; else [ $$? = 77 ]; fi
 
 doctest: setup
 	@echo '--- examples in the documentation'

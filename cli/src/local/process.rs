@@ -11,7 +11,8 @@ use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
 use quorla_client::clock::Stopwatch;
 use quorla_node::config::Config;
 use quorla_node::run::accept_copy;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::io::retry_on_intr;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use tokio::process::{Child, Command};
 
 use super::ready::Ready;
@@ -208,12 +209,16 @@ impl NodeProcess {
         Ok(())
     }
 
-    /// Freezes the process (SIGSTOP).
+    /// Freezes the process (SIGSTOP), and blocks until it has stopped. On a busy machine, its threads work on for a moment.
     ///
     /// # Errors
     /// If the signal can't be sent, or if it does not run.
     pub fn freeze(&self) -> Result<(), Fault> {
-        self.signal(Signal::STOP)
+        self.signal(Signal::STOP)?;
+        let pid = self.kernel_pid().expect("it has just got a signal");
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        let stopped = retry_on_intr(|| waitid(WaitId::Pid(pid), options));
+        stopped.map(drop).map_err(|error| Fault::other(format!("freeze the node {}", self.name), error))
     }
 
     /// Resumes the frozen process (SIGCONT).

@@ -1,6 +1,7 @@
 //! The control group of one attempt. It is made before the attempt runs, the child joins it itself, and it is killed
 //! and removed afterwards.
 
+use std::cell::Cell;
 use std::collections::HashSet;
 use std::fmt;
 use std::fs;
@@ -29,7 +30,7 @@ pub(crate) struct Group {
     /// Whether one of them has version 1.
     has_version_1: bool,
     memory: Option<Memory>,
-    is_reusable: bool,
+    is_reusable: Cell<bool>,
 }
 
 /// How a new process gets into a group. Moving a whole process takes a lock of the machine, and so several milliseconds; both
@@ -45,7 +46,8 @@ pub(crate) struct Entrance {
 impl Group {
     /// Makes the directories for all controllers that there are, and writes the limits. A failure leaves nothing.
     pub(crate) fn make(cgroups: &Cgroups, name: &str, limits: &Limits) -> io::Result<Self> {
-        let mut group = Self { directories: Vec::new(), has_version_1: false, memory: None, is_reusable: false };
+        let mut group =
+            Self { directories: Vec::new(), has_version_1: false, memory: None, is_reusable: Cell::new(false) };
         let made = group.fill(cgroups, name, limits);
         if made.is_err() {
             group.remove();
@@ -84,18 +86,18 @@ impl Group {
 
     /// A group of which only this directory is known, such as one that an earlier process left.
     pub(super) fn left_at(directory: PathBuf) -> Self {
-        Self { directories: vec![directory], has_version_1: false, memory: None, is_reusable: false }
+        Self { directories: vec![directory], has_version_1: false, memory: None, is_reusable: Cell::new(false) }
     }
 
-    /// Allows it to serve one attempt after another.
+    /// Allows it to serve one attempt after another, until it is killed.
     pub(crate) fn reusable(self) -> Self {
-        Self { is_reusable: true, ..self }
+        Self { is_reusable: Cell::new(true), ..self }
     }
 
     /// Whether that is allowed, and its attempt has left neither a process nor a cgroup in it.
     pub(crate) fn can_be_reused(&self) -> bool {
         let has_no_children = |directory: &PathBuf| directory.metadata().is_ok_and(|about| about.nlink() == 2);
-        self.is_reusable
+        self.is_reusable.get()
             && self.directories.iter().all(has_no_children)
             && self.directories.last().is_some_and(|directory| files::processes(directory).is_empty())
     }
@@ -116,6 +118,8 @@ impl Group {
     /// Kills every process in it, whatever session or parent it has. One that is being forked may escape one call, never
     /// the next: call it until the group can be [removed](Self::remove).
     pub(crate) fn kill(&self) {
+        // Killing may set `pids.max` to zero. A process that is already exiting keeps its exit code, so only this records the kill.
+        self.is_reusable.set(false);
         // That of the controller for processes comes first.
         for directory in self.directories.iter().rev() {
             if files::write(&directory.join("cgroup.kill"), "1").is_err() {

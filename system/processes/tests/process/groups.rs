@@ -1,4 +1,4 @@
-//! Control groups do not outlive the node that made them.
+//! Control groups do not outlive the node that made them, and one attempt's group does not harm the next attempt.
 
 use std::process::{Command, Stdio};
 
@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::{
     left_out::{Needs, leave_out},
     limits::{able, directories, groups},
-    setting::{Scratch, eventually, marked, marker, role, setting_in, shell},
+    setting::{Scratch, eventually, marked, marker, program, role, setting_in, shell},
 };
 
 fn limited(script: &str) -> ProcessSpec {
@@ -122,5 +122,22 @@ async fn what_was_left_in_another_cgroup_is_found_too() {
     for place in directories(&parent[1..]) {
         let _ = std::fs::remove_dir(place.join("quorla"));
         std::fs::remove_dir(place).unwrap();
+    }
+}
+
+/// A process that is killed while it exits keeps its own exit code. Freeing a large buffer makes that moment long.
+#[tokio::test]
+async fn the_attempt_after_one_that_was_killed_during_its_exit_can_fork() {
+    let Some((setting, _)) = able(Controller::Processes).await else { return };
+    let is_exiting = |pid: u32| std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default().is_empty();
+    for _ in 0..10 {
+        let attempt = setting.agent.run(program("dd", &["if=/dev/zero", "of=/dev/null", "bs=64M", "count=1"])).unwrap();
+        let killer = attempt.killer();
+        while killer.is_out() && !killer.pid().is_some_and(is_exiting) {
+            tokio::task::yield_now().await;
+        }
+        killer.kill(Signal::KILL.as_raw(), 0).unwrap();
+        attempt.wait().await;
+        assert_eq!(setting.run_script("/bin/true && /bin/true").await.exit, Exit::Exited(0));
     }
 }

@@ -163,7 +163,7 @@ async fn only_the_author_of_a_job_and_administrators_may_enter_it() {
     for (name, more) in [("task", ""), ("web", "instances = 1")] {
         let file = directory.path().join(format!("{name}.toml"));
         std::fs::write(&file, format!("name = '{name}'\ncommand = ['sleep', '1000']\n{more}")).unwrap();
-        ann.exits(0, &["apply", file.to_str().unwrap()]).await;
+        ann.exits(0, &["apply", file.to_str().unwrap(), "--wait"]).await;
     }
     let bobs_client = Client::connect(Options::from(&bobs_profile)).await.unwrap();
     let run = bobs_client.start_run("task", None, None).await.unwrap().job_id.to_string();

@@ -39,6 +39,7 @@ if [[ $("${pytest[@]}" --collect-only) == *test_rust.py* ]]; then
     scripts/setup.sh
     # shellcheck disable=SC1091
     source .tools/env.sh
+    source .tools/rocksdb.sh
     cargo build --workspace --bins --tests --message-format json-render-diagnostics > "$place/built"
     pytest+=(--built="$place/built")
 fi

@@ -4,8 +4,8 @@
 # `setup.sh program` leaves out what only tests need. `setup.sh strict` fails if it may install a tool of the tests and
 # that does not work.
 #
-# It writes .tools/env.sh, which tells the targets of the Makefile where these tools are. Plain cargo needs that file only
-# if libclang had to be installed into .tools/.
+# It writes .tools/env.sh, which tells the targets of the Makefile where these tools are, and .tools/rocksdb.sh, with which
+# cargo links a RocksDB that is already compiled. Packages and benchmarks don't use the second file.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mode=${1:-}
@@ -84,6 +84,36 @@ want_ccache() {
     say "installing ccache: debug and release then compile RocksDB once, not twice"
     refresh_packages
     apt_install ccache || say "that failed; going on without it"
+}
+
+rocksdb=$tools/rocksdb-$(sed -n '/^name = "librocksdb-sys"/{n;s/.*+\(.*\)"/\1/p}' Cargo.lock)
+
+want_rocksdb() {
+    [ -d "$rocksdb/link" ] && return 0
+    has micromamba || { say "no micromamba to install RocksDB with: it is compiled, which takes about 15 minutes more"; return 0; }
+    [ -e "$rocksdb-failed" ] && { say "RocksDB could not be installed, and is compiled (rm .tools/${rocksdb##*/}-failed to try again)"; return 0; }
+    say "installing RocksDB from conda-forge into .tools/${rocksdb##*/}, so that it need not be compiled"
+    install_rocksdb && return 0
+    touch "$rocksdb-failed"
+    say "that failed; RocksDB is compiled"
+}
+
+# All is linked statically, so the program also runs for other users, in sandboxes, and without this tree.
+install_rocksdb() {
+    local platform=linux-64 link=$rocksdb/link.new crate
+    [ "$(uname -m)" = x86_64 ] || platform=linux-$(uname -m)
+    rm -rf "$rocksdb"
+    micromamba create --yes --quiet --prefix "$rocksdb" --channel conda-forge --override-channels \
+        "rocksdb=${rocksdb##*-}=*_default" "libstdcxx-devel_$platform" zstd-static zlib || return
+    mkdir "$link" && cp "$rocksdb/lib/librocksdb.a" "$link" || return
+    # conda-forge has no static Snappy, but the crate has its source.
+    crate=$(cargo metadata --locked --format-version 1 | grep -o '"[^"]*/librocksdb-sys-[^"/]*/Cargo.toml' | cut -c2-) || return
+    crate=$(dirname "$crate")
+    g++ -O1 -DNDEBUG -fPIC -r -I "$crate" -o "$link/snappy.o" "$crate"/snappy/snappy{,-sinksource}.cc || return
+    # The crate links only RocksDB and `stdc++`. A linker script with that name adds what this RocksDB needs.
+    printf 'INPUT("%s")\n' "$rocksdb/link/snappy.o" "$rocksdb"/lib/lib{zstd,bz2,z}.a "$rocksdb"/lib/gcc/*/*/libstdc++.a \
+        >"$link/libstdc++.so"
+    mv "$link" "$rocksdb/link"
 }
 
 go_on_without() { # what
@@ -170,10 +200,22 @@ environment() {
     return 0
 }
 
+rocksdb_environment() {
+    echo "# Written by scripts/setup.sh; sourced for the demo and the tests."
+    [ ! -d "$rocksdb/link" ] || echo "export ROCKSDB_LIB_DIR=\"$rocksdb/link\" ROCKSDB_STATIC=1"
+}
+
+# Several calls of make may run this at the same time.
+write() { # file function
+    "$2" >"$1.$$"
+    cmp -s "$1.$$" "$1" && rm "$1.$$" || mv "$1.$$" "$1"
+}
+
 need_rust
 need_cxx
 need_libclang
 want_ccache
+want_rocksdb
 if [ "$mode" != program ]; then
     want_nextest
     want_python
@@ -192,7 +234,5 @@ if [ "$mode" != program ]; then
     want_unpacked docker-registry docker-registry 'pulls of images'
     want_seaweedfs
 fi
-# Several calls of make may run this at the same time.
-new=$tools/env.sh.$$
-environment >"$new"
-cmp -s "$new" "$tools/env.sh" && rm "$new" || mv "$new" "$tools/env.sh"
+write "$tools/env.sh" environment
+write "$tools/rocksdb.sh" rocksdb_environment

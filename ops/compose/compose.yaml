@@ -5,7 +5,7 @@
 name: quorla
 
 x-container: &container
-  image: ${QUORLA_IMAGE:-localhost/quorla:0.4.0}
+  image: ${QUORLA_IMAGE:-localhost/quorla:0.5.0}
   cap_drop: [ALL]
   cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID]
   security_opt: ["no-new-privileges:true"]

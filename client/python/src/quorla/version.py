@@ -1,3 +1,3 @@
 """The version of this package, which is that of the program."""
 
-VERSION = "0.4.0"
+VERSION = "0.5.0"

@@ -47,7 +47,7 @@ pub struct Assigned<'l> {
     pub attempts: &'l [Listed],
 }
 
-/// See the module.
+/// The orders that the leader has sent to each agent over its current link.
 #[derive(Debug, Default)]
 pub struct Dispatch {
     defect: Defect,

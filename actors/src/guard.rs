@@ -13,7 +13,7 @@ use quorla_ledger::{
 /// The pause between two checks of the same level. By then, an answered command is in the node's own replica.
 const PAUSE: Millis = Millis(1_000);
 
-/// See the module.
+/// Decides when this node reports its disk level to the ledger.
 #[derive(Debug, Default)]
 pub struct Guard {
     looked_for: Option<(Epoch, DiskLevel)>,

@@ -82,7 +82,7 @@ pub enum KillHow {
     Now,
 }
 
-/// See the module.
+/// The lease and the attempts of one agent.
 #[derive(Debug)]
 pub struct Holdings {
     terms: LeaseTerms,

@@ -46,7 +46,7 @@ mod probe;
 /// Between two samples. The leader asks more often, so it sees the peak of each.
 const SAMPLE_EVERY: Duration = Duration::from_secs(2);
 
-/// See the module. Clones share them.
+/// The instances of services on this node. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct Instances {
     shared: Arc<InstancesInner>,

@@ -85,7 +85,7 @@ pub enum LeaseOutput {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Round(u64);
 
-/// See the module.
+/// The leader's record of when the lease of each epoch ends.
 #[derive(Debug)]
 pub struct LeaseTable {
     terms: LeaseTerms,

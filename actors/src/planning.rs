@@ -90,7 +90,7 @@ impl Proposal {
     }
 }
 
-/// See the module. One per leadership.
+/// Decides which assignments, timers and clean-ups the leader proposes. One per leadership.
 #[derive(Debug)]
 pub struct Planner {
     retention: Retention,

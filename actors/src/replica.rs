@@ -41,7 +41,7 @@ pub struct Unanswered {
 /// A read-only view of stored records.
 pub type View = Box<dyn History + Send>;
 
-/// See the module.
+/// The replicated ledger as the actors use it, without the details of Raft.
 pub trait Replica: Send + Sync + 'static {
     /// The current leader. It changes with each election.
     fn leadership(&self) -> watch::Receiver<Leadership>;

@@ -14,7 +14,7 @@ use tokio::sync::SetOnce;
 
 use crate::scheduler::SchedulerMessage;
 
-/// See the module. Clones share the seats.
+/// The current reference of each supervised actor. Clones share the seats.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Seats {
     scheduler: Arc<Mutex<Option<ActorRef<SchedulerMessage>>>>,

@@ -74,7 +74,7 @@ const KILL_GRACE: &str = "QUORLA_KILL_GRACE_MS";
 /// The part of that period that is left for stopping the other calls, and for the last reports.
 const LAST_REPORTS: Duration = Duration::from_secs(2);
 
-/// The builder of a worker; see the module.
+/// The builder of a worker: a program that offers functions to the cluster.
 #[must_use = "a worker does nothing until it runs"]
 pub struct Worker {
     options: Options,

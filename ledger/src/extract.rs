@@ -28,7 +28,7 @@ pub struct OwnNode {
     pub free: Resources,
 }
 
-/// See the module.
+/// The part of the ledger that a node without a replica needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extract {
     roots: Vec<Root>,

@@ -103,7 +103,7 @@ async fn a_command_has_the_surroundings_of_its_job_and_passes_its_streams() {
     trial.stop().await;
 }
 
-/// R17
+/// The warden also owns the processes of `job exec` (R17).
 #[tokio::test]
 async fn what_a_command_leaves_running_ends_with_the_attempt_or_the_lease() {
     let (mut trial, worker) = start().await;

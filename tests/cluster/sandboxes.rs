@@ -106,7 +106,7 @@ fn as_ordinary_user(directory: &Path) -> Settings {
     Settings { binary: Some(write_program(directory.join("ordinary"), script)), ..settings(1) }
 }
 
-/// R17
+/// The processes of a sandbox end with the warden, even if they ignore signals or leave their session (R17).
 async fn nothing_survives_the_node(site: &mut Site) {
     let script = "setsid env -i sleep 1000 & (trap '' TERM HUP; sleep 1000) & echo started; wait";
     let job = site.trial.client.submit(sh(script).image("tool:1".parse().unwrap())).await.unwrap().job_id;

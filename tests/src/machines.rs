@@ -22,7 +22,8 @@ const MACHINES_MAX: u32 = 4;
 /// Each has an address of its own, and so all ports of it.
 const PORT: u16 = 7710;
 
-/// See the module. Dropped, it kills what runs; in a red test it shows the ends of the logs first.
+/// Machines that an administrator joins into a cluster with the documented commands. Dropped, it kills what runs; in a red
+/// test it shows the ends of the logs first.
 pub struct Machines {
     /// The program for commands, and for nodes that are started from now on. At first it is the program under test.
     pub program: PathBuf,

@@ -20,7 +20,7 @@ const NOWHERE: &str = "02:00:00:00:00:01";
 const SWITCH: &str = "lan";
 const SWITCH_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 254);
 
-/// See the module.
+/// A switch and the machines on it, made of network namespaces.
 pub struct Network {
     directory: PathBuf,
     names: BTreeMap<String, Ipv4Addr>,

@@ -8,7 +8,7 @@ use std::time::Instant;
 use quorla_client::{Client, JobRequest};
 use tokio::task::JoinHandle;
 
-/// See the module. Ends when it is dropped.
+/// A caller that writes without a pause, and measures its longest write. Ends when it is dropped.
 pub struct Pulse {
     longest_ms: Arc<AtomicU64>,
     beating: JoinHandle<()>,

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 const DATAGRAM_BYTES_MAX: usize = 65_536;
 
-/// See the module. It ends when it is dropped.
+/// A relay of datagrams between a client and a node, which can drop the node's answers. It ends when it is dropped.
 pub struct Relay {
     address: SocketAddr,
     losing: Arc<AtomicBool>,

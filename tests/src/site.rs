@@ -26,7 +26,7 @@ const MACHINES_MAX: usize = 9;
 /// Each machine has a network of its own, and so all of its ports.
 const PORT: u16 = 7710;
 
-/// See the module. Dropped, it kills what runs; its network ends with the test.
+/// A cluster whose nodes each have their own address and name. Dropped, it kills what runs; its network ends with the test.
 pub struct Site {
     /// A patient client, which knows the machines of the beginning by their names.
     pub client: Client,

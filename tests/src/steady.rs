@@ -13,7 +13,7 @@ use tokio::time::MissedTickBehavior;
 /// For so long writes may be refused by a cluster that keeps a majority. A figure to read, and no claim.
 const GOAL_MS: u64 = 3_000;
 
-/// See the module.
+/// Submits jobs at a fixed rate, and measures the slowest submit.
 pub struct Steady {
     longest_ms: Arc<AtomicU64>,
     over: Arc<AtomicBool>,

@@ -14,7 +14,8 @@ use crate::{binary, verdict};
 /// Lines of each node's log that a red test shows.
 const LOG_LINES_SHOWN: usize = 60;
 
-/// See the module. Dropped, it kills what runs; in a red test it shows the ends of the logs first.
+/// A cluster of real processes under test, with a client. Dropped, it kills what runs; in a red test it shows the ends of
+/// the logs first.
 pub struct Trial {
     /// The processes.
     pub cluster: LocalCluster,

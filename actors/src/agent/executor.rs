@@ -22,7 +22,7 @@ use crate::{
 /// The pause between two checks whether a killed attempt is gone.
 const ORPHAN_PAUSE: Duration = Duration::from_millis(10);
 
-/// See the module.
+/// The task that follows one attempt from its start until all its processes are gone.
 pub(super) struct Executor {
     pub(super) order: Order,
     /// The name of the node or worker.

@@ -7,7 +7,7 @@ use quorla_api::{ExecEnd, ExecInput, ExecOffsets, ExecOutput, WindowSize, limits
 /// The end is told only with this little output, because that is kept for a while afterwards.
 const LAST_BYTES_MAX: usize = 16 * 1024;
 
-/// See the module.
+/// The input and output of one `job exec` command, with how far each side has read.
 #[derive(Default)]
 pub(super) struct State {
     /// The input that the command has not got yet.

@@ -13,7 +13,7 @@ use super::{KillHow, Output};
 /// The pauses before a report is repeated.
 const REPORT_BACKOFF: ExponentialBackoff = ExponentialBackoff::from_millis(500, 8_000);
 
-/// See the module.
+/// An attempt in an agent: running, or ended and not yet recorded by the ledger.
 #[derive(Debug)]
 pub(super) enum HeldAttempt {
     Running(LiveAttempt),

@@ -10,7 +10,7 @@ use quorla_ledger::ids::Fence;
 /// Ended attempts that are remembered; beyond it the oldest are only known to lie below a fence.
 pub(super) const ENDED_REMEMBERED_MAX: usize = 4_096;
 
-/// See the module.
+/// The ended attempts of an epoch that a late order must not start again.
 #[derive(Debug, Default)]
 pub(super) struct EndedMemory {
     full_set_at: u64,

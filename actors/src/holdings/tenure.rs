@@ -12,7 +12,7 @@ use crate::{digest::HeldDigest, lease::LeaseTerms, messages::Renewal};
 /// The most unacknowledged renewals. Older ones are dropped, because a newer one replaces them.
 const UNACKNOWLEDGED_MAX: usize = 16;
 
-/// See the module.
+/// The lease of one epoch, as the agent counts it.
 #[derive(Debug)]
 pub(super) struct Tenure {
     pub(super) node: NodeId,

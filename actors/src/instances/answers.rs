@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorla_ledger::service::FailureCounts;
 use tokio::time::Instant;
 
-/// See the module.
+/// The results of the gateway's requests to one instance.
 #[derive(Debug, Default)]
 pub(super) struct Answers {
     pub(super) tally: FailureCounts,

@@ -25,7 +25,7 @@ use crate::{
 /// The limit of open files of an instance whose definition names none.
 const OPEN_FILES: u32 = 1 << 20;
 
-/// See the module.
+/// Starts attempts as processes, and gives instances of services their port and probes.
 pub struct InstanceKind {
     processes: Processes,
     around: Arc<InstanceContext>,

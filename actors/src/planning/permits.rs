@@ -21,7 +21,7 @@ use quorla_ledger::{
 /// How far ledger time may have jumped ahead of real time.
 const JUMP_MS_MAX: u64 = 10_000;
 
-/// See the module.
+/// The starts that each queue with a rate has left.
 #[derive(Debug, Default)]
 pub(super) struct Permits {
     queues: BTreeMap<Queue, QueuePermits>,

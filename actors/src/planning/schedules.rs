@@ -25,7 +25,7 @@ const COMMANDS_MAX: usize = 8;
 /// How long schedules that can't be read are left out, before they are tried and reported again.
 const UNREADABLE_PAUSE: Millis = Millis(600_000);
 
-/// See the module.
+/// Turns the due times of schedules into runs, or records them as missed.
 #[derive(Debug, Default)]
 pub(super) struct Schedules {
     /// Due times and names that the first step has found.

@@ -24,7 +24,7 @@ const NODES_PER_LOOK_MAX: usize = 32;
 /// The bytes of an event that its needs may take. The rest is enough for all pools.
 const NEEDS_BYTES_MAX: usize = EVENT_BYTES_MAX * 3 / 4;
 
-/// See the module. One for each leadership.
+/// Decides when to report missing capacity and idle nodes. One for each leadership.
 #[derive(Debug)]
 pub struct Lookout {
     low_after: Millis,

@@ -48,7 +48,7 @@ pub(super) struct LeaderParts {
     pub(super) seats: crate::seats::Seats,
 }
 
-/// See the module.
+/// The scheduler's state while this node leads.
 pub(super) struct Leading {
     parts: LeaderParts,
     term: u64,

@@ -26,7 +26,8 @@ pub(crate) const HELD_MAX: Duration = Duration::from_millis(25);
 /// What the node could not do, if the terminal fails.
 const FAILED: &str = "keep its terminal, because of a bug in Quorla; the log of the node has the details";
 
-/// See the module. The terminal ends when this is dropped.
+/// Passes the output of a session's program, with secrets masked, to its screen and its recording. The terminal ends when
+/// this is dropped.
 pub(crate) struct Pump {
     pty: Arc<Pty>,
     terminal: Terminal,

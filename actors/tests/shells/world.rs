@@ -47,7 +47,7 @@ pub(crate) const DRAIN: Duration = Duration::from_secs(20);
 /// Short leases, for tests that wait for one to pass: long enough for a busy machine to renew them.
 pub(crate) const SHORT_LEASE: LeaseTerms = LeaseTerms { ttl: Millis(2_500), renewal: Millis(200), skew: Millis(200) };
 
-/// See the module.
+/// A cluster in memory: one ledger, and nodes with their own replicas of it.
 pub(crate) struct World {
     shared: Arc<WorldInner>,
     network: MemoryNetwork,

@@ -13,7 +13,7 @@ use crate::node::open_files;
 /// The beginnings of the keys that the checks of `quorla doctor` read.
 const CHECKED_KEYS: [&str; 4] = ["node.name", "disk.", "http.", "transport."];
 
-/// See the module.
+/// The variables, rights and limits that a node found in its own process at its start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeEnvironment {
     /// `resources.run_as_default`.

@@ -38,7 +38,7 @@ def marked(text: str, is_error: bool = False) -> Marked:
 
 
 class Assistant:
-    """See the module."""
+    """An MCP client that calls tools as an AI assistant does."""
 
     def __init__(self, client: Client) -> None:
         self.client = client

@@ -40,7 +40,7 @@ def fetch(url: str, token: str) -> str:
 
 
 class Cluster:
-    """See the module."""
+    """A running `quorla dev` cluster."""
 
     url: str
     token: str

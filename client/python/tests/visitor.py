@@ -11,7 +11,7 @@ from cluster import PATIENCE
 
 
 class Visitor:
-    """See the module."""
+    """An HTTP client with one visitor's cookies."""
 
     def __init__(self, url: str, token: str | None = None) -> None:
         self.url = url

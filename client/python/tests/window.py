@@ -13,7 +13,7 @@ PROMPT = "local>"
 
 
 class Window:
-    """See the module."""
+    """A shell in a tmux window."""
 
     def __init__(self, environment: dict[str, str], columns: int = 90, rows: int = 20, program: str = PROGRAM) -> None:
         self._program = program

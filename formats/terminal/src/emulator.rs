@@ -21,7 +21,7 @@ const TAB_COLUMNS: u16 = 8;
 /// `clear` sends this. The parser erases only its own history, and does not report it.
 const ERASE_HISTORY: [u8; 4] = *b"\x1b[3J";
 
-/// See the module.
+/// A terminal emulator that reports what has changed on its screen.
 pub struct Emulator {
     parser: Parser<Requests>,
     charsets: Charsets,

@@ -10,7 +10,8 @@ use crate::{
     tables,
 };
 
-/// See the module. Only jobs, tasks and arrays that have spent something have one, and it is removed with them.
+/// The amount that a job and its descendants have spent. Only jobs, tasks and arrays that have spent something have one,
+/// and it is removed with them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobSpending {
     /// All of it.

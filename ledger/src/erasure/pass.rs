@@ -31,7 +31,7 @@ use crate::{
     units::{Millis, to_u64},
 };
 
-/// See the module.
+/// The records that an erasure has yet to remove, and the commands that remove them.
 #[derive(Debug)]
 pub struct Pass {
     erasure: JobId,

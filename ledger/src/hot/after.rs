@@ -10,7 +10,7 @@ use crate::{
     record::{JobRecord, JobState},
 };
 
-/// See the module.
+/// An index of the live jobs that start after others, by the job that they wait for.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Dependents {
     /// A job or an array, and a job that waits for it.

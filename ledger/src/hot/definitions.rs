@@ -11,7 +11,7 @@ use crate::{
     units::Millis,
 };
 
-/// See the module.
+/// An index of due schedules, readers of events, and runs that can advance.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Definitions {
     pub(crate) count: usize,

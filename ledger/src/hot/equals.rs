@@ -12,7 +12,7 @@ use crate::{
 /// Waiting jobs that are due together once no equal one runs. Each that leaves makes the next one due.
 const WOKEN_MAX: usize = 32;
 
-/// See the module.
+/// An index of the live cached jobs with equal requests, and of which one runs for the others.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Equals {
     groups: BTreeMap<CacheKey, EqualJobs>,

@@ -25,7 +25,7 @@ use crate::{
     team::{FairTurn, GroupFairness},
 };
 
-/// See the module.
+/// The groups of a queue that is shared by a label, and the order in which they take turns.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct FairQueue {
     pub(crate) label: String,

@@ -11,7 +11,7 @@ use crate::{
     units::{Bytes, Millis},
 };
 
-/// See the module.
+/// The settings of each function that a new call needs.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Functions {
     /// The versions of each function, the newest first.

@@ -12,7 +12,7 @@ use crate::{
     units::Millis,
 };
 
-/// See the module.
+/// An index of the live jobs of each key, and of which one has the turn.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Keys {
     turns: BTreeMap<Arc<str>, KeyQueue>,

@@ -7,7 +7,7 @@ use crate::{
     named_jobs::{NamedJobsRecord, OverdueRecord},
 };
 
-/// See the module.
+/// An index of the jobs that live jobs refer to, which retention must keep.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct NamedJobs {
     /// The jobs that each live job or array names.

@@ -12,7 +12,7 @@ use crate::{
     record::JobRecord,
 };
 
-/// See the module.
+/// An index of the steps that wait for an event, by topic.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Receivers {
     waiting: BTreeMap<Arc<Topic>, BTreeSet<ReceiverPlace>>,

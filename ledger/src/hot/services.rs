@@ -14,7 +14,7 @@ use crate::{
     service::{Code, ServiceId, ServiceRecord, Watched},
 };
 
-/// See the module.
+/// An index of services, their live instances, and the calls that are bound to a version of their code.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Services {
     records: BTreeMap<ServiceId, ServiceRecord>,

@@ -12,7 +12,7 @@ use crate::{
     units::Millis,
 };
 
-/// See the module.
+/// An index of the live steps, by the job that requested them.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Steps {
     /// By requester.

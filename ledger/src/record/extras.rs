@@ -17,7 +17,7 @@ use crate::{
     terminal::SessionRecord,
 };
 
-/// See the module.
+/// The fields of a job's record that only some jobs have.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobExtras {
     /// Set if it is a step.

@@ -18,7 +18,7 @@ pub struct DecisionTime {
     pub all_reported: bool,
 }
 
-/// See the module. One for each leadership.
+/// Decides which instances of services the leader starts and stops. One for each leadership.
 #[derive(Debug, Default)]
 pub struct Steering {
     scalers: BTreeMap<ServiceId, Scaler>,

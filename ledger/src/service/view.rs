@@ -15,7 +15,7 @@ use crate::{
 
 pub(crate) use words::{exit_words, span_words};
 
-/// See the module.
+/// A service with its live instances.
 #[derive(Clone, Copy)]
 pub struct Service<'l> {
     pub(super) hot: &'l Hot,

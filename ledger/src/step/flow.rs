@@ -13,7 +13,7 @@ use crate::{
     units::Millis,
 };
 
-/// See the module.
+/// A job's settings for clean-up, local steps, fallbacks and continuations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Flow {
     /// Set if it is a step that runs when its requester ends.

@@ -13,7 +13,7 @@ use crate::{node::inspections::Inspections, parts::Parts};
 /// The pause between two looks. Other nodes are asked only while the cluster does not use the wanted key.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// See the module.
+/// The leader's task that turns encryption on, or rotates the operator's key.
 pub(crate) struct KeyChange {
     consensus: Consensus,
     inspections: Arc<Inspections>,

@@ -45,7 +45,7 @@ const FETCH_RETRIES_FOR: Duration = Duration::from_secs(20);
 const SAVE_RETRIES_FOR: Duration = Duration::from_secs(120);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// See the module.
+/// Fills the directory of an attempt from file sets, and stores the files that it saves.
 pub struct Workspaces {
     files: Files,
     room: DiskAllowance,

@@ -30,7 +30,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(300);
 
-/// See the module. Clones share it.
+/// Keeps this node's stores encrypted with the key that the ledger names. Clones share it.
 #[derive(Clone)]
 pub struct Encryption {
     keys: NodeKeys,

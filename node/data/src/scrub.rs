@@ -26,7 +26,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// Jobs or sets in one question to a member.
 const ASKED_MAX: usize = 16_384;
 
-/// See the module.
+/// Removes erased data from this node's disk, and records that in the ledger.
 pub struct Scrubber {
     /// This node's key.
     pub key: NodeKey,

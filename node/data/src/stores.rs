@@ -7,7 +7,7 @@ use quorla_output_store::OutputStore;
 
 use crate::{files::Files, workspace_copies::WorkspaceCopies};
 
-/// See the module. Clones share them.
+/// The stores of a running node, for the tasks that rewrite all of them. Clones share them.
 #[derive(Clone)]
 pub struct Stores {
     /// Its ledger.

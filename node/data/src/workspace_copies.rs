@@ -35,7 +35,7 @@ const ENTRIES_MAX: usize = 500_000;
 /// What a file takes of the disk beside its content, on average.
 const ENTRY_BYTES: u64 = 2_048;
 
-/// See the module.
+/// The directories of workspaces that this node keeps between jobs.
 #[derive(Debug)]
 pub struct WorkspaceCopies {
     /// By their directories. An attempt holds the lock. A directory without a value is of no use.

@@ -47,7 +47,7 @@ pub enum CertificateError {
     Unusable(#[from] rustls::Error),
 }
 
-/// See the module.
+/// The TLS certificate of a port, reloaded when its files change.
 pub(crate) struct Certificate {
     files: TlsFiles,
     current: RwLock<LoadedCertificate>,

@@ -161,7 +161,7 @@ pub trait Backend: Send + Sync {
     async fn deliver(&self, request: &HookRequest) -> Result<HookOutcome, ErrorBody>;
 }
 
-/// See the module. Clones share it.
+/// The HTTP server's access to the cluster: checks tokens, and passes requests on. Clones share it.
 #[derive(Clone, Default)]
 pub struct Front {
     shared: Arc<FrontState>,

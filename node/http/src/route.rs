@@ -47,7 +47,7 @@ pub const PUT: Method = Method(MethodFilter::PUT, "put");
 /// The method `DELETE`.
 pub const DELETE: Method = Method(MethodFilter::DELETE, "delete");
 
-/// See the module.
+/// An HTTP route: its method, path, handler and documentation.
 pub struct Route {
     /// In lower case.
     pub(super) method: &'static str,

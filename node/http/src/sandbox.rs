@@ -30,7 +30,7 @@ use crate::{
 /// All routes that check a token begin with this.
 const API: &str = "/v1/";
 
-/// See the module.
+/// The port on which a sandbox without a network reaches the API, with its job's token only.
 pub(super) struct SandboxPort(pub(super) Port);
 
 impl ClusterPort for SandboxPort {

@@ -23,7 +23,8 @@ const HEADING: &str = "# Written by Quorla for the data directory ";
 /// Far more than the addresses of the largest cluster take.
 const FILE_BYTES_MAX: usize = 64 << 20;
 
-/// See the module. Clones share it; the default one is kept in memory only.
+/// The addresses that other nodes have announced, kept in a file across restarts. Clones share it; the default one is kept
+/// in memory only.
 #[derive(Clone, Debug, Default)]
 pub struct PeerBook {
     shared: Arc<PeerBookState>,

@@ -36,7 +36,8 @@ use tokio::sync::watch;
 /// Pause before a new leader repeats its first read, if that got no answer.
 const LEADS_AGAIN: Duration = Duration::from_millis(250);
 
-/// See the module. Needs a running tokio runtime; its watch of the leadership ends with it.
+/// The actors' access to the ledger on a node that is a member of the Raft group. Needs a running tokio runtime; its watch
+/// of the leadership ends with it.
 pub struct ConsensusReplica {
     consensus: Consensus,
     transport: Arc<dyn Transport>,

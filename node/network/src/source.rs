@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use crate::remote::{self, NotConfirmed, RemoteLedger};
 
-/// See the module. Clones share it.
+/// The ledger on this node: a replica, or the extract that a member sends. Clones share it.
 #[derive(Clone)]
 pub enum Source {
     /// This node holds the ledger.

@@ -30,7 +30,7 @@ pub enum Unanswered {
     TooMany,
 }
 
-/// See the module.
+/// Reaches the terminals of sessions and of `job exec` on any node.
 pub struct AllTerminals {
     own: KeyId,
     group: u16,

@@ -23,7 +23,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(60);
 /// The interval between questions to members while it does not.
 const ASK_EVERY: Duration = Duration::from_secs(2);
 
-/// See the module.
+/// Checks periodically that the cluster still accepts this node's storage and key.
 pub(super) struct MembershipCheck {
     consensus: Consensus,
     source: Source,

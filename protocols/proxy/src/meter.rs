@@ -17,7 +17,7 @@ use crate::problem::Problem;
 /// The bound is for an hour, so that it also suits a service that runs for months.
 const HOUR: Duration = Duration::from_secs(3_600);
 
-/// See the module.
+/// Counts the traffic of one attempt through the proxy, and limits its bytes.
 #[derive(Debug)]
 pub(crate) struct Meter {
     bytes_per_hour: u64,

@@ -36,7 +36,7 @@ const PACK_BYTES_MAX: u64 = 64 << 20;
 /// Unsynced bytes of a pack. More would make a sync of the Raft log wait for them (R73).
 const UNSYNCED_BYTES_MAX: u64 = 8 << 20;
 
-/// See the module.
+/// The pieces and file sets on this node's disk.
 pub struct Disk {
     directory: PathBuf,
     opened: Instant,

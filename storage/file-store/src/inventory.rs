@@ -22,7 +22,7 @@ const LIST_EVERY: Duration = Duration::from_secs(24 * 3_600);
 /// Missing sets that are asked about one by one. For more, a listing is quicker.
 const ASKED_MAX: usize = 64;
 
-/// See the module.
+/// The content of the bucket, as far as this member knows it.
 #[derive(Default)]
 pub(crate) struct Inventory {
     /// When the bucket was last listed.

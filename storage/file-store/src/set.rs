@@ -18,7 +18,7 @@ pub(crate) const BATCH_PIECES_MAX: usize = 4_096;
 /// What a sealed piece is bound to. Its hash, which every read verifies, tells it from others.
 pub(crate) const SEALED_PIECE: &[u8] = b"piece";
 
-/// See the module.
+/// A file set in memory: its list of files, and the pieces of that list.
 pub struct Set {
     pub(crate) list: Arc<List>,
     /// The pieces of the encoded list.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorla_api::{ErrorBody, ErrorCode, JobId};
 use thiserror::Error;
 
-/// See the module.
+/// A failure to write or read the archive.
 #[derive(Debug, Error)]
 pub enum ArchiveError {
     /// The directory or bucket has failed.

@@ -55,7 +55,7 @@ pub(crate) struct OutputIndex {
     pub(crate) parts: Vec<OutputPlace>,
 }
 
-/// See the module. docs/reference/history.md describes the columns.
+/// The line of a job, array or task in the archive. docs/reference/history.md describes the columns.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct JobLine {
     pub(crate) id: JobId,

@@ -10,7 +10,7 @@ use crate::names::{time_ms, time_text};
 /// What a line costs beside its text, roughly.
 const LINE_BYTES: usize = 200;
 
-/// See the module. docs/reference/history.md describes the columns.
+/// The line of a piece of output in the archive. docs/reference/history.md describes the columns.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct OutputLine {
     /// The first column, so that a reader can pass the lines of other jobs without parsing them.

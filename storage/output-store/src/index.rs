@@ -60,7 +60,7 @@ struct SegmentEntry {
     written_ms: u64,
 }
 
-/// See the module.
+/// The segments of output that this node keeps, and the order in which they are removed.
 #[derive(Debug, Default)]
 pub(super) struct Index {
     segments: BTreeMap<Segment, SegmentEntry>,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use tokio::time::Instant;
 
-/// See the module.
+/// The positions of the live readers of one attempt's output.
 #[derive(Debug, Default)]
 pub(super) struct Readers {
     /// The sequences at which readers are expected to continue, each with a deadline.

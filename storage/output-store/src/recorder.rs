@@ -24,7 +24,8 @@ use super::{
     writer::Task,
 };
 
-/// See the module. If it is dropped before it is finished, the recorded output stays, and its end is unknown.
+/// Passes the output of one attempt to the writer. If it is dropped before it is finished, the recorded output stays, and
+/// its end is unknown.
 pub struct Recorder {
     store: Arc<OutputStore>,
     whose: AttemptKey,

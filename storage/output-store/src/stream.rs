@@ -25,7 +25,7 @@ pub struct StreamPlace {
     pub bytes: u64,
 }
 
-/// See the module.
+/// Reads one output stream of an attempt from start to end, for a search.
 pub struct StreamReader<'o> {
     whose: AttemptKey,
     stream: Stream,

@@ -20,7 +20,7 @@ const FILE: &str = "data-key";
 const WRAPPED: &str = "quorla-data-key 1 ";
 const IN_MEMORY: &str = "quorla-data-key in memory\n";
 
-/// See the module. Clones share them. The default has no key.
+/// The operator's keys and the data key of one node. Clones share them. The default has no key.
 #[derive(Clone, Debug, Default)]
 pub struct NodeKeys {
     operator: OperatorKeys,

@@ -7,7 +7,7 @@ use quorla_ledger::encryption::{Fingerprint, WrappedKey};
 use crate::error::KeyError;
 use crate::key::Key;
 
-/// See the module. The default has none.
+/// The keys that the operator gives a node: the current one, and former ones. The default has none.
 #[derive(Clone, Debug, Default)]
 pub struct OperatorKeys(Arc<[Key]>);
 

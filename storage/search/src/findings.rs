@@ -15,7 +15,7 @@ pub struct Text {
     pub stream: Option<OutputStream>,
 }
 
-/// See the module.
+/// The lines of one job that match a search.
 #[derive(Debug)]
 pub struct Findings<'j> {
     job: &'j JobSummary,

@@ -19,7 +19,7 @@ const OVERLAP_BYTES: usize = 4 << 10;
 /// Begins the sequences that colour a text.
 const ESCAPE: u8 = 0x1b;
 
-/// See the module.
+/// Searches a text that arrives in pieces, with bounded memory.
 #[derive(Debug)]
 pub struct Scanner<'p> {
     pattern: &'p Pattern,

@@ -23,7 +23,8 @@ pub struct SeparationSettings {
     pub hidden: Vec<PathBuf>,
 }
 
-/// See the module. Each field has the ability, or the reason why it is missing.
+/// Decides as which user an attempt runs, and whether in a sandbox. Each field has the ability, or the reason why it is
+/// missing.
 #[derive(Debug)]
 pub struct Separation {
     team_uids: Result<RangeInclusive<u32>, String>,

@@ -141,7 +141,7 @@ async fn mistakes_are_refused_by_name(user: &User) {
     }
 }
 
-/// R71
+/// A node that runs as root must not lend its rights to a job's saves (R71).
 async fn a_job_saves_only_what_its_user_may_read(user: &User) {
     if !rustix::process::geteuid().is_root() {
         return leave_out(Needs::Root, "to run a job as another user");

@@ -136,7 +136,7 @@ pub(super) async fn what_can_not_run_is_refused(site: &Site) {
     }
 }
 
-/// R145, R79
+/// Workspaces also work in an image (R145), but the steps of a sandboxed job have none (R79).
 pub(super) async fn a_workspace_begins_with_the_files_of_the_image_and_no_step_chooses_one(site: &Site) {
     add(site, "repo:1", &[("/repo/kept", ""), ("/repo/removed", "")], json!({"workdir": "/repo"})).await;
     let script = "quorla job run --image repo:1 --workspace w -- sh -ec 'rm removed; ln -s /bin/sh shell'

@@ -21,7 +21,7 @@ grep -q 'CapEff:.*[1-9a-f]$' /proc/self/status && echo "capabilities"
 true
 "#;
 
-/// R78
+/// A sandbox sees only its image or `/usr`, its directory and its own processes (R78).
 pub(super) async fn nothing_of_the_node_is_found(site: &Site) {
     let client = &site.trial.client;
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -41,7 +41,7 @@ pub(super) async fn nothing_of_the_node_is_found(site: &Site) {
     client.cancel(neighbour).await.unwrap();
 }
 
-/// R80
+/// An exit code and a signal are reported as they are without a sandbox (R80).
 pub(super) async fn ends_are_told_apart(site: &Site) {
     for job in [sh("exit 137"), sh("kill -9 $$"), sh("kill -TERM $$"), sh("exit 1"), JobRequest::new(["nowhere"])] {
         let mut ends = Vec::new();
@@ -56,7 +56,7 @@ pub(super) async fn ends_are_told_apart(site: &Site) {
     site.exits(125, "quorla job run --sandbox -C /tmp -- true").await.has(&["sees no directory of the node"]);
 }
 
-/// R80
+/// The sandbox's first process passes signals on to the program (R80).
 pub(super) async fn a_stopped_program_gets_its_signal_and_its_grace(site: &Site) {
     let client = &site.trial.client;
     let script = "trap 'sleep 0.2; echo tidied; exit 3' TERM; echo up; while :; do sleep 0.05; done";
@@ -115,7 +115,7 @@ pub(super) async fn a_shell_has_its_terminal(site: &Site) {
     assert_eq!(site.trial.ended(job).await.attempts[0].exit_code, Some(5), "Ctrl-C has ended only the shell's child");
 }
 
-/// R79
+/// A sandboxed job can't submit jobs, and its steps inherit its sandbox (R79).
 pub(super) async fn the_token_allows_only_steps_which_stay_inside(site: &Site) {
     let other = site.prints("quorla job submit -- true").await;
     site.write("look", "#!/bin/sh\necho \"$1 $QUORLA_SANDBOX ${#DB}\" | tee saved\n");

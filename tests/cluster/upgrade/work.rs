@@ -15,7 +15,7 @@ use quorla_tests::trial::Trial;
 use serde_json::json;
 use tokio::process::Child;
 
-/// See the module. Its workers end with it.
+/// Commands, calls and arrays for a cluster of two versions. Its workers end with it.
 pub(super) struct Work {
     commands: Load,
     calls: Load,

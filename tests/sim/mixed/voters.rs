@@ -43,7 +43,7 @@ impl World {
         (is_current && self.raft.rules(leader) && self.has_majority(leader)).then_some(leader)
     }
 
-    /// R110
+    /// Whether this site has the only copy of some file set, which its removal would lose (R110).
     fn has_last_copy(&self, site: Site, leader: Site) -> bool {
         let mut own = digests().filter_map(|digest| self.set_at(leader, digest)).filter(|set| self.has_copy(site, set));
         own.any(|set| !self.sites().any(|other| other != site && self.has_copy(other, &set)))

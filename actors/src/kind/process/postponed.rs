@@ -39,7 +39,7 @@ const SAVE_WORKSPACE_AFTER_STOP_MAX: Duration = Duration::from_secs(300);
 /// How long the attempt's end waits for the removal of its directory. A longer removal continues in the background.
 const REMOVAL_MAX: Duration = Duration::from_secs(2);
 
-/// See the module.
+/// An attempt whose start is tried again until its secrets, files and image are on the node.
 pub(super) struct Postponed {
     processes: Processes,
     start: Box<Start>,

@@ -22,7 +22,7 @@ const LINKS_FOLLOWED_MAX: usize = 40;
 /// An overlay marks a directory that was removed and made again with one of these, depending on who has mounted it.
 const OPAQUE: [&str; 2] = ["trusted.overlay.opaque", "user.overlay.opaque"];
 
-/// See the module.
+/// Reads a job's directory as the job saw it, and follows no link out of it.
 #[derive(Debug)]
 pub struct JobDirectory {
     /// What the job has written, and then the image's files.

@@ -15,7 +15,7 @@ use crate::root::Root;
 /// See statfs(2).
 const TMPFS: i128 = 0x0102_1994;
 
-/// See the module.
+/// The content of a workspace's files as it was last read, by which unchanged files are recognized.
 #[derive(Debug, Default)]
 pub struct Known {
     list: Arc<List>,

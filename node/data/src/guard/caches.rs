@@ -14,7 +14,7 @@ const PAUSE_FACTOR: u32 = 30;
 /// What running jobs keep of their caches on a low disk. Removing less would break them, and free little.
 const IN_USE_ON_LOW_DISK_BYTES: u64 = 256 << 20;
 
-/// See the module.
+/// Removes cache directories of jobs when they exceed their limit, or the disk gets low.
 pub struct CacheGuard {
     caches: Arc<Caches>,
     bytes_max: u64,

@@ -25,7 +25,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// the walk.
 const PAUSE_FACTOR: u32 = 10;
 
-/// See the module.
+/// Ends attempts whose working directories exceed their limit, or fill the disk.
 pub struct DirectoryGuard {
     directories: Directories,
     rule: DirectoryLimits,

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::{level::Thresholds, measure::space_at};
 
-/// See the module.
+/// Removes unused unpacked images when they exceed their limit, or the disk gets low.
 pub struct ImageGuard {
     images: Arc<Images>,
     bytes_max: u64,

@@ -17,7 +17,7 @@ use quorla_ledger::ids::Fence;
 use quorla_output_store::open_copied;
 use quorla_sealing::Sealer;
 
-/// See the module.
+/// The encrypted output of an attempt, read as a file set of decrypted segments.
 pub(super) struct OpenedCopy {
     list: Arc<List>,
     /// The segment of each piece, and its plain bytes there.

@@ -39,7 +39,7 @@ const FLUSH_MAX: Duration = Duration::from_secs(10);
 /// How often running attempts are checked in each period.
 const LOOKS_PER_PERIOD: u32 = 6;
 
-/// See the module.
+/// Saves the output of attempts as file sets, in the background.
 pub struct Saver {
     store: Arc<OutputStore>,
     files: Files,

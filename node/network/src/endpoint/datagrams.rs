@@ -18,7 +18,7 @@ use quinn::{AsyncUdpSocket, UdpPoller};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-/// See the module.
+/// A UDP socket for quinn that does not wake its thread after each send.
 #[derive(Debug)]
 pub(super) struct Datagrams {
     socket: AsyncFd<UdpSocket>,

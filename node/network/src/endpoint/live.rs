@@ -26,7 +26,7 @@ use rustls::{
 
 use super::EndpointError;
 
-/// See the module. Clones share it.
+/// The endpoint's certificate and trusted roots, which can be replaced while it runs. Clones share it.
 #[derive(Clone)]
 pub(super) struct LiveIdentity {
     provider: Arc<CryptoProvider>,

@@ -15,7 +15,7 @@ const LIFE_MS: u64 = 30 * 24 * 3_600_000;
 /// The resolution of the time at which a peer was last heard. It limits how often the file is rewritten for that.
 const HEARD_EVERY_MS: u64 = 24 * 3_600_000;
 
-/// See the module.
+/// The addresses in the peer book, with their expiry.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Book {
     /// The number of this node's latest start.

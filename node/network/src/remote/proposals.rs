@@ -5,7 +5,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-/// See the module.
+/// The registrations that this node is proposing through members at the moment.
 #[derive(Default)]
 pub(super) struct Proposals(Mutex<Vec<Weak<[u8]>>>);
 

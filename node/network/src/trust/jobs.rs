@@ -30,7 +30,7 @@ use crate::endpoint::{ClientCredential, ClientPeer, Endpoint, JobPeer, Refusal, 
 /// How long the root's id is cached.
 const ROOT_IS_NEW: Duration = Duration::from_secs(5);
 
-/// See the module. Clones share it.
+/// The tokens of the attempts that run on this node. Clones share it.
 #[derive(Clone)]
 pub struct JobTokens {
     shared: Arc<JobTokensState>,

@@ -19,7 +19,7 @@ use quorla_platform::{claim::claim, gauge::float};
 use super::{directories, room};
 use crate::{metrics, spec::User};
 
-/// See the module.
+/// The cache directories that jobs find in `XDG_CACHE_HOME`.
 #[derive(Debug)]
 pub struct Caches {
     base: PathBuf,

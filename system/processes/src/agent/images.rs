@@ -32,7 +32,7 @@ const LAYOUT: &str = "layout.json";
 /// Ends the name of a copy that is being unpacked or removed.
 const PARTIAL: &str = "partial";
 
-/// See the module.
+/// The unpacked images of a node, one copy for each image and user.
 #[derive(Debug)]
 pub struct Images {
     base: PathBuf,

@@ -11,7 +11,7 @@ use crate::{
     users,
 };
 
-/// See the module.
+/// The directory, environment and sandbox of an attempt's program.
 pub(super) struct Surroundings {
     /// `None`: the node's own user.
     pub(super) user: Option<User>,

@@ -24,7 +24,8 @@ use crate::{sandbox::WORK, separation::Confinement, spec::User};
 
 const DIRECTORY: OFlags = OFlags::RDONLY.union(OFlags::DIRECTORY).union(OFlags::CLOEXEC);
 
-/// See the module. Dropping it removes a directory that it has created, in the background.
+/// The directory of an attempt that starts with files, or saves some. Dropping it removes a directory that it has created,
+/// in the background.
 #[derive(Debug)]
 pub struct Workspace {
     /// The path of the attempt's new directory.

@@ -38,7 +38,7 @@ const CONFIGURATION: [&str; 18] = [
 /// Java does not start without its directory in `/etc`, whose name has its version.
 const JAVA: &str = "java";
 
-/// See the module.
+/// The parts of this machine that sandboxes get.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) bubblewrap: PathBuf,

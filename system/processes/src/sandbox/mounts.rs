@@ -19,7 +19,7 @@ use crate::spec::User;
 /// Every machine has this directory, and it contains nothing that a sandbox needs. Only the new namespace sees it covered.
 const STAGE: &str = "/sys/kernel";
 
-/// See the module.
+/// The mounts that are made before bubblewrap starts, so that the job's user can reach its directories.
 pub(super) struct Mounts {
     /// Empty if there is no stage: bubblewrap then gets the paths as they are.
     preparations: Vec<Preparation>,

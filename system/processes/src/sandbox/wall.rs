@@ -45,7 +45,7 @@ const PERSONALITIES: [u32; 6] = [0, 0x8, 0x2_0000, 0x2_0008, 0x4_0000, u32::MAX]
 /// From this version of Linux on, `RLIMIT_NPROC` counts the processes of one user namespace, and so of one sandbox.
 const COUNTS_BY_NAMESPACE: [u32; 2] = [5, 14];
 
-/// See the module.
+/// The seccomp filter and the limit on processes of a sandbox.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Wall {
     is_filtered: bool,

@@ -11,7 +11,7 @@ use crate::wire::Stage;
 /// Spawns whose outcome is open at any one time; the shared memory takes 4 bytes for each that was ever needed.
 pub(crate) const SLOTS_MAX: u32 = 64 * 1024;
 
-/// See the module.
+/// Shared memory in which each new child process reports the step at which its start failed.
 pub(crate) struct Slots {
     words: &'static [AtomicU32],
     free: Vec<u32>,

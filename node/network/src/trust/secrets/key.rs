@@ -17,7 +17,7 @@ const FINGERPRINTS: &str = "quorla secrets 1 fingerprints";
 /// Values are padded with NUL bytes to a multiple of this, which hides the length of a password.
 const BLOCK_BYTES: usize = 64;
 
-/// See the module.
+/// The key that encrypts users' secrets while one root certificate is active.
 #[derive(Clone)]
 pub(super) struct SecretsKey {
     pub(super) root: RootId,

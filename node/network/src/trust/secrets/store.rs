@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 
 use super::{SecretError, key::SecretsKey, unavailable};
 
-/// See the module.
+/// Reads and decrypts the secrets in one view of the ledger.
 pub struct SecretStore {
     view: View,
     /// The root that is active in this view.

@@ -1,4 +1,4 @@
-"""A node that answers as a test says, and remembers what it was asked. It has only the routes of 0.2.0."""
+"""A node that answers as a test says, and remembers what it was asked."""
 
 from __future__ import annotations
 
@@ -61,7 +61,10 @@ class Node:
                 length = int(self.headers.get("content-length", 0))
                 headers = {name.lower(): value for name, value in self.headers.items()}
                 asked = Asked(self.command, self.path, headers, self.rfile.read(length))
-                if asked.path.endswith(("/channel", "/functions", "/renew")):
+                if asked.path.endswith("/functions"):
+                    self.tell(Answer({}))
+                    return
+                if asked.path.endswith(("/channel", "/renew")):
                     self.tell(problem(404, "not_found"))
                     return
                 node.asked.append(asked)

@@ -1,20 +1,15 @@
-"""Workers and the async client behind a load balancer, and with a node of the last release."""
+"""Workers and the async client behind a load balancer."""
 
 from __future__ import annotations
 
 import asyncio
 import itertools
-import os
 from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path
-from typing import Any
 from urllib.parse import urlsplit
 
 import pytest
 from cluster import PATIENCE, Cluster
-from needs import leave_out
-from working import answer, working
 
 import quorla
 
@@ -112,75 +107,3 @@ def test_an_async_client_serves_one_loop_after_another_and_says_what_is_refused(
 
 def test_both_clients_have_the_same_methods() -> None:
     assert all(name.startswith("_") for name in set(dir(quorla.Client)) ^ set(dir(quorla.AsyncClient)))
-
-
-def test_released_features_work_with_a_released_node(monkeypatch: pytest.MonkeyPatch) -> None:
-    program = Path(os.environ.get("QUORLA_TESTS_RELEASED", ""), "0.2.0/quorla")
-    if not program.is_file():
-        leave_out("released", "QUORLA_TESTS_RELEASED has no program of this release: run make released VERSION=0.2.0")
-    monkeypatch.setattr("cluster.PROGRAM", str(program))
-    with Cluster() as old:
-        client = quorla.Client(old.url, old.token)
-        worker = quorla.Worker(client)
-
-        @worker.function
-        def half(number: int, job: quorla.Job) -> int:
-            if number % 2:
-                raise quorla.Failure("odd", code=3, details=number)
-            return number // 2
-
-        @worker.function
-        async def both(_: None, job: quorla.AsyncJob) -> Any:
-            return await asyncio.gather(job.map(half, [2, 4], attempts=1), job.ask("sure"))
-
-        @worker.function
-        def local(_: None, job: quorla.Job) -> None:
-            job.step("never", pytest.fail)
-
-        with working(worker, client):
-            job = str(client.submit_many([quorla.call(both, priority=50)])[0])
-            answer(client, job, "sure")
-            assert client.result(job, timeout=PATIENCE) == [[1, 2], "yes"]
-            client.submit_graph([quorla.call(half, 2, attempts=1)])
-            client.apply_definition({"name": "halves", "job": quorla.call(half, 2, attempts=1)})
-            with pytest.raises(quorla.JobNotSucceeded, match="odd") as raised:
-                client.call(half, 1, queue="default", timeout=PATIENCE)
-            assert raised.value.failure.code == 3
-            with pytest.raises(quorla.JobNotSucceeded, match="needs nodes of version"):
-                client.call(local, timeout=PATIENCE)
-        worker.function("with_defaults", attempts=3)(lambda value, _job: value)
-        with pytest.raises(quorla.Refused, match="defaults need nodes of version"):
-            worker.run()
-
-
-@pytest.mark.parametrize("node", range(3))
-def test_calls_with_a_key_keep_their_order_whatever_their_size(cluster: Cluster, node: int) -> None:
-    client = quorla.Client(cluster.url, cluster.token)
-    worker = quorla.Worker(client)
-
-    @worker.function
-    def note(message: str, job: quorla.Job) -> str:
-        job.state["seen"] = job.state.get("seen", "") + message[0]
-        return str(job.state["seen"])
-
-    async def send() -> list[str]:
-        async with quorla.AsyncClient(list(cluster.nodes())[node], cluster.token) as client:
-            await client.call(note, "opens the connection", key=f"other-{node}")
-            messages = (str(number) * (1 if number % 2 else 20_000) for number in range(8))
-            return await asyncio.gather(*(client.call(note, text, key=f"ann-{node}") for text in messages))
-
-    with working(worker, client):
-        assert asyncio.run(send())[-1] == "01234567"
-
-
-def test_jobs_of_a_workspace_keep_their_order_whatever_their_size(cluster: Cluster) -> None:
-    async def send() -> list[quorla.JobId]:
-        async with quorla.AsyncClient(cluster.url, cluster.token) as client:
-            await client.submit(["true"])
-            words = (str(number) * (1 if number % 2 else 20_000) for number in range(8))
-            commands = (["sh", "-c", 'printf %.1s "$0" >> seen; cat seen', word] for word in words)
-            return await asyncio.gather(*(client.submit(command, workspace="desk") for command in commands))
-
-    last = asyncio.run(send())[-1]
-    cluster.quorla("job", "wait", last)
-    assert cluster.quorla("job", "logs", last) == "01234567"

@@ -9,7 +9,6 @@ import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple, Union
 
-from quorla import older
 from quorla.errors import NotNow, QuorlaError, Refused
 from quorla.payload import to_json
 from quorla.transport import Transport
@@ -61,9 +60,6 @@ def _submit(transport: Transport, lines: list[_Line], held: set[tuple[str, str]]
                 outcomes[at] = JobId.of(said["job_id"], existing=said["existing"] and lines[at].is_named)
                 continue
             missed = Missed.of_problem(said["status"], said)
-            if text := older.reduced(lines[at].text.decode(), missed):
-                lines[at] = lines[at]._replace(text=text.encode() + b"\n")
-                continue
             try:
                 pause = max(pause, tries.pause_after(missed, time.monotonic() - since, random.random()))
             except QuorlaError as error:

@@ -103,7 +103,6 @@ class Catalog(Control):
             "rate_each": None if rate_each is None else _count_and_time(rate_each, "starts", "per_ms"),
             "breaker": None if breaker is None else _count_and_time(breaker, "failures", "pause_ms"),
         }
-        # R60: older nodes refuse the names that they don't know.
         return await self._change_queue(name, "limits", {key: it for key, it in limits.items() if it is not None})
 
     async def agents(

@@ -40,7 +40,6 @@ class Channel(asyncio.Protocol):
         self.is_open = False
         self.is_suspect = False
         """Whether a request has timed out."""
-        self._takes_traceparent = False
         self._node = node
         self._socket = socket
         self._loop = asyncio.get_running_loop()
@@ -79,7 +78,7 @@ class Channel(asyncio.Protocol):
         """The body of the answer, or `Missed`."""
         self._last_id += 1
         more = f',"key":{to_json(key)}' if key else ""
-        if self._takes_traceparent and (traceparent := traces.of_request(method)):
+        if traceparent := traces.of_request(method):
             more += f',"traceparent":"{traceparent}"'
         head = f'{{"id":{self._last_id},"method":{to_json(method)},"path":{to_json(path)}{more}'.encode()
         request = b'%b,"body":%b}' % (head, body.encode()) if body else head + b"}"
@@ -130,8 +129,6 @@ class Channel(asyncio.Protocol):
         self._socket.receive_data(data)
         for event in self._socket.events_received():
             if not isinstance(event, Frame):
-                # A node of 0.2.0 would close the channel for this field.
-                self._takes_traceparent = "traceparent" in "".join(event.headers.get_all("quorla-channel-fields"))
                 self.is_open = self._socket.state is State.OPEN
                 resolve(self._opened, None)
             elif event.opcode in (Opcode.TEXT, Opcode.CONT):

@@ -26,7 +26,6 @@ STEP_BYTES_MAX = 48 * 1024
 """Of the values that one such step records. More take several steps; a single larger value is not recorded."""
 
 _STARS = '"**********"'
-_TOO_OLD = ("not_found", "unknown_field", "version_unsupported")
 
 Post = Callable[[str, dict[str, Any]], Awaitable[Any]]
 
@@ -153,7 +152,7 @@ class Defaults:
             # If this request is cancelled, the next one has another count, and repeats the values.
             count, self._count = self._count, self._count + 1
             step = {"name": STEP_NAME, "count": count, "input": "null", "fingerprint": STEP_NAME}
-            await self._ask("steps/local", {**step, "outcome": {"done": to_json(some)}})
+            await self._post("steps/local", {**step, "outcome": {"done": to_json(some)}})
             del self._unrecorded[: len(some)]
 
     def _search(self, step: Step) -> bool:
@@ -167,17 +166,9 @@ class Defaults:
 
     async def _input(self, number: int) -> Any:
         if number not in self._inputs:
-            page = await self._ask("steps/replay", {"from": number, "with_inputs": True})
+            page = await self._post("steps/replay", {"from": number, "with_inputs": True})
             self._inputs = {number: None, **{one["number"]: one.get("input") for one in page["steps"]}}
         return self._inputs[number]
-
-    async def _ask(self, what: str, body: dict[str, Any]) -> Any:
-        try:
-            return await self._post(what, body)
-        except Refused as error:
-            if error.code not in _TOO_OLD:
-                raise
-            return {"steps": []}
 
     def _use_adopted(self, step: Step) -> None:
         """The step may have been written before an earlier one gave its objects their recorded values."""

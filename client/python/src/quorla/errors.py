@@ -146,7 +146,7 @@ class JobNotSucceeded(QuorlaError):
 
 
 def _failure_of(job: JobView, reason: str) -> Failure:
-    # Nodes of 0.2.0 record no structured failure.
+    # Not every job has a structured failure: a command has only its exit code and a reason.
     shape: dict[str, Any] = job.get("failure") or {}
     exit_code = job["attempts"][-1].get("exit_code") if job.get("attempts") else None
     after_ms = shape.get("retry_after_ms")

@@ -157,20 +157,15 @@ class Execution:
             what = "next input" if continues else "result"
             written = values.dumps(result, self._offer.input_type if continues else self._offer.result_type, what)
             saved = None
-            # Nodes of 0.2.0 store no files.
-            is_new = "has_steps" in self._call
-            if continues and not is_new:
-                raise ValueError("continue_as needs nodes of version 0.3.0 or later")
             bytes_max = min(large.RESULT_BYTES_MAX, total_max - state_bytes)
-            if (continues or not is_new) and len(written.encode()) > bytes_max:
+            if continues and len(written.encode()) > bytes_max:
                 beside = f" beside a state of {state_bytes}" if state_bytes else ""
                 raise ValueError(f"it is {len(written.encode())} bytes, and at most {bytes_max} are kept{beside}")
             room = total_max if continues else min(result_max, total_max - state_bytes)
-            if is_new and large.result_needs_store(written, room, state_bytes):
+            if large.result_needs_store(written, room, state_bytes):
                 store = self._link.store
                 written, saved = await self._link.offload(large.store_result, store, written, room, state_bytes)
         except (TypeError, ValueError, RecursionError) as error:
             raise failures.unfit(f"write the {what}", error) from None
-        # Older nodes refuse these fields, even if they are empty.
         more = {"state": memory.left, "saved": saved, "continues": continues}
         return {"outcome": {"done": written}, **{name: value for name, value in more.items() if value}}

@@ -21,7 +21,6 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Callable
 
-from quorla.errors import Refused
 from quorla.replay import StepPosition, digest
 
 APPENDED_BYTES_MAX = 60_000
@@ -70,7 +69,6 @@ class Journal:
         self._post = post
         self._author = jobs_key([job])
         self._is_signed = False
-        self._is_kept = True
         self._unsent: deque[tuple[str, str | None]] = deque()
         """Words, each with the job that is cancelled together with it."""
         self._sent = 0
@@ -119,19 +117,19 @@ class Journal:
         if is_choice:
             self._chosen = self._length
 
-    async def commit(self, *, is_required: bool = False) -> None:
-        """Returns when the cluster has all choices so far. Unless that is required, an older cluster may lack them."""
+    async def commit(self) -> None:
+        """Returns when the cluster has all choices so far."""
         chosen = self._chosen
-        while self._sent < chosen and (self._is_kept or is_required):
+        while self._sent < chosen:
             async with self._lock:
-                if self._sent < chosen and (self._is_kept or is_required):
-                    await self._send(is_required)
+                if self._sent < chosen:
+                    await self._send()
 
     @cached_property
     def _lock(self) -> asyncio.Lock:
         return asyncio.Lock()
 
-    async def _send(self, is_required: bool) -> None:
+    async def _send(self) -> None:
         words: list[str] = []
         losers: list[str] = []
         size = 0
@@ -141,17 +139,7 @@ class Journal:
             words.append(word)
             losers += [loser] if loser else []
             size += len(word)
-        body = {"offset": self._sent, "text": "".join(words), "cancel": losers, "required": is_required}
-        try:
-            self._is_kept = (await self._post(body))["recorded"]
-        except Refused as error:
-            if error.code != "not_found":
-                raise
-            if is_required:
-                error.hint = "job.race and job.timeout need nodes of version 0.4.0 or later."
-                raise
-            self._is_kept = False
-        if self._is_kept:
-            self._sent += size
-            for _ in words:
-                self._unsent.popleft()
+        await self._post({"offset": self._sent, "text": "".join(words), "cancel": losers})
+        self._sent += size
+        for _ in words:
+            self._unsent.popleft()

@@ -17,7 +17,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
-from quorla import older
 from quorla.errors import QuorlaError
 from quorla.files import Store
 from quorla.streams import Message, Stream
@@ -80,12 +79,6 @@ class Link:
         self, node: str, method: str, path: str, body: str | None = None, *, key: str | None = None, within: float
     ) -> Any:
         """One try at one node. Raises `Missed`."""
-        try:
-            return await self._exchange(node, (method, path, body, key, within))
-        except Missed as missed:
-            body = older.reduced(body, missed)
-            if body is None:
-                raise
         return await self._exchange(node, (method, path, body, key, within))
 
     async def messages(self, path: str, last: str | None = None) -> AsyncGenerator[Message, None]:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
-import math
 import random
 import secrets
 import time
@@ -16,7 +15,7 @@ from collections.abc import Awaitable, Iterator
 from contextlib import suppress
 from typing import Any, Callable
 
-from quorla import clock, failures, older
+from quorla import clock, failures
 from quorla.errors import Refused
 from quorla.link import Link
 from quorla.payload import to_json
@@ -131,16 +130,13 @@ class Registration:
         raise AssertionError("the second time it is gone")
 
     async def report_output(self, output: list[dict[str, Any]]) -> None:
-        """Reports what calls printed, before their ends. A node that refuses this, as an older one does, gets no
-        further such reports.
-        """
+        """Reports what calls printed, before their ends."""
         if clock.now() < self._output_from:
             return
         try:
             await _post(self._link, self.node, f"{self._path}/output", {"output": output}, NODE_PATIENCE)
         except Missed as missed:
-            is_refused = missed.outcome is Outcome.REFUSED
-            self._output_from = math.inf if is_refused else clock.now() + OUTPUT_PAUSE
+            self._output_from = clock.now() + OUTPUT_PAUSE
             log.debug("what functions print does not get into the logs of their jobs: %s", missed)
 
     async def close(self) -> None:
@@ -160,27 +156,18 @@ class Registration:
 
 
 async def describe(link: Link, node: str, functions: list[dict[str, Any]]) -> None:
-    """Stores the descriptions of functions. A cluster that is too old for that is an error only if one has defaults."""
+    """Stores the descriptions of functions."""
     for some in _portions(functions):
         try:
             await _post(link, node, "/v1/functions", {"functions": some}, NODE_PATIENCE * 3)
         except Missed as missed:
-            if missed.problem.get("status") not in (404, 405):
-                raise missed if _passes(missed) else missed.error(Refused) from None
-            for function in functions:
-                if function["defaults"]:
-                    message = f"offer the function {function['name']}: defaults need nodes of version 0.3.0 or later"
-                    hint = "Upgrade the cluster, or give the options in the calls."
-                    raise Refused(message, code="version_unsupported", hint=hint) from None
-            return
+            raise missed if _passes(missed) else missed.error(Refused) from None
 
 
 def _portions(functions: list[dict[str, Any]]) -> Iterator[list[dict[str, Any]]]:
     some: list[dict[str, Any]] = []
     size = 0
-    # Defaults finish an upgrade, and only then are the other descriptions kept.
-    first = {function["name"] for function in functions if function["defaults"]}
-    for function in sorted(functions, key=lambda function: function["name"] not in first):
+    for function in functions:
         if len(some) == DESCRIBED_MAX or size >= DESCRIBED_BYTES_ENOUGH:
             yield some
             some, size = [], 0
@@ -202,8 +189,7 @@ async def deliver(link: Link, nodes: list[str], worker: str, report: dict[str, A
             if missed.code == "http_413" and any("state" in end for end in report.get("ends", ())):
                 report = {**report, "ends": [_without_state(end, missed) for end in report["ends"]]}
                 continue
-            # During an upgrade, the next node may know what this one does not.
-            is_over = not _passes(missed) and not older.lacks(missed, "saved", "continues")
+            is_over = not _passes(missed)
             if not calls:
                 log.debug("which calls the worker still has is not told: %s", missed)
             elif is_over:

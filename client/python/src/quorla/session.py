@@ -42,7 +42,6 @@ class Session:
         self._descriptions = [offer.description() for offer in offers.values()]
         functions = [{"name": offer.name, "version": offer.version} for offer in offers.values()]
         sources = {one["name"]: one["source"] for one in self._descriptions if one["source"] and not one["version"]}
-        # A node of 0.2.0 names the first field that it lacks, so `reads_files` comes before `sources`.
         self._opening = {**opening, "functions": functions, "reads_files": True, "sources": sources}
         self._calls = Calls(opening["slots"])
         self._running: dict[int, Execution] = {}
@@ -166,7 +165,6 @@ class Session:
         """Registers the worker at a node and takes its orders, until that node drops it."""
 
         async def prepare(node: str) -> None:
-            # R108: describe them each time, because older nodes take the last source hash for that of this worker.
             if self._descriptions:
                 await describe(self._link, node, self._descriptions)
 

@@ -114,8 +114,8 @@ class Runner:
         self._inherits = os.environ.get("QUORLA_JOB_ID")
         self.order = Order(Journal(call["job"], partial(self._job_link.post, "steps/order")), self.waiting)
         self._receivers = Receivers(call["job"], self.waiting)
-        self.has_order = "has_steps" in call
-        """Whether the cluster keeps the order of this job's steps."""
+        self.has_order = True
+        """False if the job's steps were recorded without their order. It then replays without one."""
         self.awaited = set(call.get("awaited", ()))
         """Steps that the job has waited for. Until one of them returns, the function repeats what it did before."""
 
@@ -132,13 +132,7 @@ class Runner:
         """Fetches the recorded steps, before the function begins."""
         records, first = [], 0
         while first is not None:
-            try:
-                page = await self._post("steps/replay", {"from": first})
-            except Refused as error:
-                if error.code != "not_found":
-                    raise
-                self.has_order = False
-                return  # The node is older. Each step is then requested by itself.
+            page = await self._post("steps/replay", {"from": first})
             if first == 0:
                 self.has_order = page.get("order") is not None
                 self.order.journal.load(page.get("order") or "")
@@ -250,13 +244,13 @@ class Runner:
             if job := step.job or (step.place.record or {}).get("job"):
                 journal.cancelled.add(key)
                 journal.add(f"x{key}", is_choice=True, loser=job)
-        await journal.commit(is_required=True)
+        await journal.commit()
 
     async def find_local(self, step: Step) -> EndedStep | None:
         """How a step in this process has ended before. None: it must run."""
         ended = await self._recorded(step)
         # R62: the request announces a step with an undo, so that a person hears of it if this process dies.
-        must_ask = "undo" in step.terms or "has_steps" not in self._call or self.link.asks_before_local_steps
+        must_ask = "undo" in step.terms or self.link.asks_before_local_steps
         if not ended and (step.place.record or must_ask):
             run = (await self._settle_local(step, {}))["run"]
             ended = await self._ended(run) if run else None
@@ -431,17 +425,12 @@ class Runner:
         return told
 
     async def _ask_local(self, step: Step, end: dict[str, Any]) -> Any:
-        try:
-            body = {**await self._body(step), **end}
-            if self.waiting.open > NEW_STEPS_MAX:
-                async with self._turns:
-                    told = await self._post("steps/local", body)
-            else:
+        body = {**await self._body(step), **end}
+        if self.waiting.open > NEW_STEPS_MAX:
+            async with self._turns:
                 told = await self._post("steps/local", body)
-        except Refused as error:
-            if error.code == "not_found":
-                error.hint = "job.step needs nodes of version 0.3.0 or later."
-            raise
+        else:
+            told = await self._post("steps/local", body)
         step.job = told["step"] or step.job
         return told
 
@@ -548,13 +537,11 @@ class Runner:
 
     async def _suspend(self, steps: list[str], any_of: bool) -> bool:
         await self._writes.announced()
-        # Nodes of 0.2.0 can only wait for all.
-        how = {"any": True} if any_of and "has_steps" in self._call else {}
         delays = [timer.delay_ms for timer in self.order.timers.pending()]
         if delays:
             # The stop order can overtake the reply, so this comes first.
             log.warning(TIMER_IS_LOST, self._call["job"], min(delays) / 1000)
-        return bool((await self._post("await", {"steps": steps, **how}))["waits"])
+        return bool((await self._post("await", {"steps": steps, "any": any_of}))["waits"])
 
     async def _watch(self, step: str) -> None:
         path = f"/v1/jobs/{step}/wait?timeout_ms={int(WAIT_MAX * 1000)}"

@@ -1,29 +1,9 @@
-"""What the client returns besides JSON: ids and output.
-
-The JSON types are in `quorla.types`. Programs of version 0.1.0 may import them from here.
-"""
+"""What the client returns besides JSON: ids and output. The JSON types are in `quorla.types`."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import Union
-
-from quorla.types import AttemptView, EventView, Function, JobSummary, JobView, Progress
-
-__all__ = [
-    "ENDED",
-    "Attempt",
-    "AttemptView",
-    "EventView",
-    "Followed",
-    "Function",
-    "Gap",
-    "JobId",
-    "JobSummary",
-    "JobView",
-    "Output",
-    "Progress",
-]
 
 ENDED = frozenset({"succeeded", "failed", "cancelled", "deadline_exceeded"})
 """States of jobs in which nothing can change any more."""

@@ -141,12 +141,7 @@ export class Store {
   async #put(pieces: Uint8Array): Promise<void> {
     const send = (method: string, body: Uint8Array) =>
       this.link.bytes(method, "/v1/file-pieces", body, { signal: this.signal });
-    if (pieces.length <= BODY_BYTES_MAX) return void (await send("POST", pieces));
-    await send("PUT", pieces.subarray(LENGTH_BYTES)).catch((error) => {
-      // A node of 0.3.0 takes a piece only with its length.
-      if (error instanceof Refused && [404, 405].includes(error.problem.status ?? 0)) return send("POST", pieces);
-      throw error;
-    });
+    await (pieces.length <= BODY_BYTES_MAX ? send("POST", pieces) : send("PUT", pieces.subarray(LENGTH_BYTES)));
   }
 
   async #list(digest: string): Promise<Listing> {

@@ -5,7 +5,7 @@
 // the schema has filled in. The request then repeats the recorded input, so the cluster's digests stay as they are.
 
 import { isDeepStrictEqual } from "node:util";
-import { jsonOrText, Refused } from "../errors.js";
+import { jsonOrText } from "../errors.js";
 import { Limit } from "../time.js";
 import type { RecordedStep, ReplayPage } from "../types.js";
 import { toText } from "../wire.js";
@@ -16,7 +16,6 @@ export const DEFAULTS_STEP = "generated defaults";
 const STEP_BYTES_MAX = 48 * 1024;
 /** A longer value is no id or time, but what a transform has made of the input. */
 const VALUE_CHARS_MAX = 1024;
-const TOO_OLD = ["not_found", "unknown_field", "version_unsupported"];
 
 type Post = <T>(what: string, body: object) => Promise<T>;
 /** A step of an export that a test replays. */
@@ -117,7 +116,7 @@ export class Defaults {
       const some = this.#unrecorded.slice(0, beyond < 0 ? undefined : Math.max(beyond, 1));
       const outcome = { done: JSON.stringify(Object.fromEntries(some.map(entry))) };
       const step = { name: DEFAULTS_STEP, count: this.#count++, input: "null", fingerprint: DEFAULTS_STEP };
-      await this.#ask("steps/local", { ...step, outcome });
+      await this.post("steps/local", { ...step, outcome });
       this.#unrecorded.splice(0, some.length);
     }
   }
@@ -136,8 +135,8 @@ export class Defaults {
 
   async #input(number: number): Promise<unknown> {
     if (!this.#inputs.has(number)) {
-      const page = await this.#ask<ReplayPage>("steps/replay", { from: number, with_inputs: true });
-      this.#inputs = new Map(page?.steps.map((step) => [step.number, step.input]));
+      const page = await this.post<ReplayPage>("steps/replay", { from: number, with_inputs: true });
+      this.#inputs = new Map(page.steps.map((step) => [step.number, step.input]));
     }
     return this.#inputs.get(number);
   }
@@ -151,13 +150,6 @@ export class Defaults {
       ([key, item]) => Object.hasOwn(was, key) || !this.#filled.has(pair(key, item)),
     );
     return Object.fromEntries(kept.map(([key, item]) => [key, this.#withoutAdditions(item, was[key])]));
-  }
-
-  #ask<T>(what: string, body: object): Promise<T | undefined> {
-    return this.post<T>(what, body).catch((error) => {
-      if (error instanceof Refused && TOO_OLD.includes(error.code)) return undefined;
-      throw error;
-    });
   }
 }
 

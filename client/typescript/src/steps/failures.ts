@@ -62,15 +62,8 @@ function brief({ type, message }: Failure) {
   return { type: cut(type, MESSAGE_BYTES_MAX), message: cut(message, MESSAGE_BYTES_MAX) };
 }
 
-/** A copy of release 0.3.0 does not mark its classes. */
-function isFailure(error: unknown): error is Failure {
-  const { retry, type, code } = Object(error);
-  const hasItsFields = typeof retry === "boolean" && typeof type === "string" && typeof code === "number";
-  return error instanceof Failure || (hasItsFields && error instanceof Error && Object.hasOwn(error, "retryAfterMs"));
-}
-
 function asFailure(error: unknown): Failure {
-  if (isFailure(error)) return error;
+  if (error instanceof Failure) return error;
   if (error instanceof JobNotSucceeded) return error.failure;
   if (error instanceof InvalidValue) return new Failure(error.message, { type: error.name, code: UNFIT, retry: false });
   if (error instanceof Error || types.isNativeError(error)) {

@@ -11,9 +11,7 @@
 //
 // Steps and jobs are short digests. Steps that were never open together with another one have no entries.
 
-import { Refused } from "../errors.js";
 import { Limit } from "../time.js";
-import type { OrderRecorded } from "../types.js";
 import { digest, type StepPosition } from "./replay.js";
 
 const APPENDED_BYTES_MAX = 60_000;
@@ -47,7 +45,6 @@ export class Journal {
   readonly ends = new Map<string, Entry>();
   readonly giveUps = new Map<string, Entry>();
   #isSigned = false;
-  #isKept = true;
   /** Words, each with the job that is cancelled together with it. */
   #unsent: { word: string; loser?: string }[] = [];
   #sent = 0;
@@ -58,7 +55,7 @@ export class Journal {
 
   constructor(
     private job: string,
-    private post: (body: object) => Promise<OrderRecorded>,
+    private post: (body: object) => Promise<unknown>,
   ) {}
 
   load(text: string): void {
@@ -97,14 +94,14 @@ export class Journal {
     if (isChoice) this.#chosen = this.#length;
   }
 
-  /** Returns when the cluster has all choices so far. Unless that is required, an older cluster may lack them. */
-  async commit(required = false): Promise<void> {
+  /** Returns when the cluster has all choices so far. */
+  async commit(): Promise<void> {
     const chosen = this.#chosen;
-    const isDue = () => this.#sent < chosen && (this.#isKept || required);
-    while (isDue()) await this.#sending.run(async () => isDue() && this.#send(required));
+    const isDue = () => this.#sent < chosen;
+    while (isDue()) await this.#sending.run(async () => isDue() && this.#send());
   }
 
-  async #send(required: boolean): Promise<void> {
+  async #send(): Promise<void> {
     const cancel: string[] = [];
     let [text, count] = ["", 0];
     for (const { word, loser } of this.#unsent) {
@@ -113,13 +110,7 @@ export class Journal {
       text += word;
       count++;
     }
-    const { recorded } = await this.post({ offset: this.#sent, text, cancel, required }).catch((error) => {
-      if (!(error instanceof Refused && error.code === "not_found")) throw error;
-      if (!required) return { recorded: false };
-      throw new Refused(error.message, error.code, { hint: "job.race and job.timeout need nodes of 0.4.0 or later." });
-    });
-    this.#isKept = recorded;
-    if (!recorded) return;
+    await this.post({ offset: this.#sent, text, cancel });
     this.#sent += text.length;
     this.#unsent.splice(0, count);
   }

@@ -366,7 +366,7 @@ export class Runner {
       const job = step.job ?? step.record?.job;
       if (job) journal.add(`x${stepKey(step)}`, true, job);
     }
-    await journal.commit(true);
+    await journal.commit();
   }
 
   #opened<T>(step: Step, work: (step: Step) => Promise<T>): Promise<T> {
@@ -546,11 +546,6 @@ export class Runner {
     const post = (sent: object) =>
       this.#ask<T>("POST", `${route("jobs", this.call.job)}/${what}`, { ...sent, fence: this.call.fence });
     return post(body).catch((error) => {
-      // R60: nodes of 0.3.0 do not know this field.
-      if (error instanceof Refused && error.code === "unknown_field" && "keeps_failure" in body) {
-        const { keeps_failure: _, ...older } = body;
-        return this.#post<T>(what, older);
-      }
       const reduced = error instanceof Refused && error.code === "step_differs" && this.defaults.reduced(body);
       if (reduced) return post(reduced);
       throw error;

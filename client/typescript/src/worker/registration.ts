@@ -40,26 +40,16 @@ export class Registration {
     private signal: AbortSignal,
   ) {}
 
-  /** R108: describes the functions each time, because older nodes take the last source for that of this worker. */
+  /** Describes the functions, and registers the worker with the hashes of their sources (R108). */
   async open(
     opening: Omit<api.OpenWorker, "worker" | "functions">,
     described: api.FunctionDescription[],
   ): Promise<api.WorkPage> {
-    // Defaults finish an upgrade, and only then are the other descriptions kept.
-    const first = new Set(described.filter((one) => Object.keys(one.defaults ?? {}).length).map(({ name }) => name));
-    const defaults = ({ name }: api.FunctionDescription) => Number(first.has(name));
-    for (const left = described.toSorted((a, b) => defaults(b) - defaults(a)); left.length;)
-      await this.#send("/v1/functions", { functions: portion(left) }).catch(tooOld);
+    for (const left = [...described]; left.length;) await this.#send("/v1/functions", { functions: portion(left) });
     const functions = described.map(({ name, version }) => ({ name, version }));
     const worker = { ...opening, functions, worker: this.id, reads_files: true };
     const sources = described.flatMap(({ name, version, source }) => (source && !version ? [[name, source]] : []));
-    try {
-      return await this.#page("/v1/workers", { ...worker, sources: Object.fromEntries(sources) });
-    } catch (error) {
-      // R60: a node of 0.3.0 does not know `sources`.
-      if (Missed.only(error).code !== "unknown_field") throw error;
-      return this.#page("/v1/workers", worker);
-    }
+    return this.#page("/v1/workers", { ...worker, sources: Object.fromEntries(sources) });
   }
 
   /** Asks for orders. Throws `Missed` if the node is lost. */
@@ -152,12 +142,6 @@ export class Registration {
   #send<T>(path: string, body: object, node = this.node): Promise<T> {
     return this.link.once(node, "POST", path, body, { within: WORK_WAIT_MS + NODE_PATIENCE_MS, signal: this.signal });
   }
-}
-
-/** During an upgrade, another node may be new enough. */
-function tooOld(error: unknown): never {
-  if (Missed.only(error).code !== "not_found") throw error;
-  throw new Missed("elsewhere", "it needs a node of 0.3.0 or later");
 }
 
 /** Fails a call whose state does not pass a proxy. Another attempt would end in the same way. */

@@ -43,8 +43,6 @@ SETS_REFERRED_MAX = 256
 
 _FILE_BY_PATH = re.compile(r'\{"\$files":"[0-9a-f]{64}","path":"(?:[^"\\]|\\.)*"}')
 """A `File` that was named with `/`, as `dumps` writes it."""
-_WITHOUT_FILES = ("not_found", "version_unsupported")
-"""How an upload is refused by a node of 0.2.0, and by a cluster that still has one."""
 
 
 def needs_store(job: Mapping[str, Any]) -> bool:
@@ -70,7 +68,7 @@ def attach(store: Store, job: dict[str, Any]) -> None:
 
 
 def store_input(store: Store, stdin: Any) -> str | None:
-    """Uploads an input if it is large. If the cluster has no files, the input stays, and the node names the limit."""
+    """Uploads an input if it is large."""
     return _upload(store, b"input", to_bytes(stdin)) if _exceeds(stdin, STDIN_BYTES_MAX) else None
 
 
@@ -115,10 +113,7 @@ def store_result(store: Store, text: str, room: int, state_bytes: int = 0) -> tu
     saved: dict[str, Any] = {"files": sets[0]} if len(sets) == 1 else {"result_sets": sets} if sets else {}
     if not _is_large(text, room, state_bytes):
         return text, saved or None
-    if digest := _upload(store, b"result", text.encode()):
-        return "", {**saved, "large_result": digest}
-    size = f"it has {len(text.encode()) + state_bytes} bytes, and RESULT_BYTES_MAX is {RESULT_BYTES_MAX}"
-    raise InvalidValue(f"result: {size}. Upgrade all nodes for larger results.")
+    return "", {**saved, "large_result": _upload(store, b"result", text.encode())}
 
 
 def given_files(
@@ -212,10 +207,5 @@ def _exceeds(payload: Any, limit: int) -> bool:
     return not (isinstance(payload, str) and 4 * len(payload) <= limit) and len(to_bytes(payload)) > limit
 
 
-def _upload(store: Store, path: bytes, content: bytes) -> str | None:
-    try:
-        return Draft(store).add(path, content).upload().digest
-    except Refused as error:
-        if error.code in _WITHOUT_FILES:
-            return None
-        raise
+def _upload(store: Store, path: bytes, content: bytes) -> str:
+    return Draft(store).add(path, content).upload().digest

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple, Union
 
-from quorla.errors import NotNow, Refused
+from quorla.errors import NotNow
 from quorla.files import listing, scan
 from quorla.files.download import entry_of
 from quorla.files.listing import DIRECTORY, Entry, Listing, Piece, beneath, check_path, parents, parse_path
@@ -130,12 +130,7 @@ class _Upload:
 
     def _is_stored(self, digest: str) -> bool:
         size = sum(piece.size for piece, _ in self._places.values())
-        try:
-            return bool(self._store.ask("POST", "/v1/file-pieces/offer", {"digest": digest, "bytes": size})["set"])
-        except Refused as error:
-            if error.code == "not_found":
-                error.hint = "Files need nodes of version 0.3.0 or later."
-            raise
+        return bool(self._store.ask("POST", "/v1/file-pieces/offer", {"digest": digest, "bytes": size})["set"])
 
     def _commit(self, root: list[str]) -> None:
         rounds: collections.Counter[str] = collections.Counter()
@@ -159,14 +154,9 @@ class _Upload:
             read += self._store.read(stored, pieces) if stored else map(self._read, pieces)
         body = b"".join(part for content in read for part in (struct.pack("<I", len(content)), content))
         if len(body) > BODY_BYTES_MAX:
-            try:
-                self._store.raw("PUT", "/v1/file-pieces", read[0])
-                return
-            except Refused as error:
-                # A node of 0.3.0 takes a piece only with its length.
-                if error.problem.get("status") not in (404, 405):
-                    raise
-        self._store.raw("POST", "/v1/file-pieces", body)
+            self._store.raw("PUT", "/v1/file-pieces", read[0])
+        else:
+            self._store.raw("POST", "/v1/file-pieces", body)
 
     def _read(self, piece: Piece) -> bytes:
         origin = self._places[piece.hash][1]

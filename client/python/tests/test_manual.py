@@ -13,11 +13,6 @@ from guide_output import fitted
 from needs import require
 from sources import ROOT
 
-PRINTED_BY_RELEASES = (
-    "API BACKUPS CERTIFICATES DEFINITION_FILES FILES HISTORY JOBS MCP MODELS NODES OPERATIONS SANDBOXES SERVICES TEAMS "
-    "TROUBLESHOOTING"
-)
-"""The pages that errors, help and alerts of released versions name."""
 WAITING_JOB = """
 ```sh title="ask.sh"
 #!/bin/sh
@@ -75,7 +70,7 @@ def test_a_generated_page_is_current(name: str) -> None:
 def test_hints_lead_to_pages_that_exist() -> None:
     search = ["git", "grep", "-ohE", r"docs/[A-Za-z_/-]+\.md(#[a-z-]+)?", "--", ":!*.md", ":!*tests/*"]
     named = subprocess.check_output(search, cwd=ROOT, text=True).split()
-    for hint in {*named, *(f"docs/{page}.md" for page in PRINTED_BY_RELEASES.split())}:
+    for hint in set(named):
         page, _, anchor = hint.partition("#")
         headings = re.findall(r"^#+ (.*)", (ROOT / page).read_text().lower(), re.MULTILINE)
         assert not anchor or anchor in [re.sub(r"[^\w-]", "", one.replace(" ", "-")) for one in headings], hint

@@ -76,7 +76,7 @@ def test_hints_lead_to_pages_that_exist() -> None:
         assert not anchor or anchor in [re.sub(r"[^\w-]", "", one.replace(" ", "-")) for one in headings], hint
 
 
-def test_a_terminal_shows_that_a_job_waits_and_a_pipe_has_the_released_words() -> None:
+def test_a_terminal_shows_that_a_job_waits_and_a_pipe_has_the_words_of_the_api() -> None:
     assert guide.follow(guide.parse(WAITING_JOB)) == WAITING_JOB
 
 

@@ -1,4 +1,4 @@
-"""What the command line tells people on a terminal, and that pipes get the released text."""
+"""What the command line tells people on a terminal, and that pipes get the plain text."""
 
 from __future__ import annotations
 

@@ -293,9 +293,9 @@ async def both_done(_: None, job: quorla.AsyncJob) -> int:
     return len(done)
 
 
-def test_a_job_that_began_without_an_order_replays_as_before(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_job_that_began_without_an_order_replays_without_one(monkeypatch: pytest.MonkeyPatch) -> None:
     assert Cluster(worker).run(both_done).result == 1
     replay = Steps.replay
-    older = lambda steps: {**replay(steps), "order": None}  # noqa: E731
-    monkeypatch.setitem(quorla.testing.routes._STEPS, "POST steps/replay", older)
+    unordered = lambda steps: {**replay(steps), "order": None}  # noqa: E731
+    monkeypatch.setitem(quorla.testing.routes._STEPS, "POST steps/replay", unordered)
     assert Cluster(worker).run(both_done).result == 2

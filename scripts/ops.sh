@@ -65,8 +65,6 @@ check_balancers() {
         grep -qF "$(sed -n 's/^ *health_path = "\(.*\)"/\1/p' "$place/rendered.yaml" | grep . || echo 'no path')" "$chart/values-$cloud.yaml" \
             || die "values-$cloud.yaml does not check the gateway's health_path"
     done
-    validate --set service.gateway=true,image.tag=0.3.0
-    ! grep -q health_path "$place/rendered.yaml" || die "an older image gets keys that it refuses"
     refused service.separate.gateway.port=80 'needs service.gateway'
     refused service.separate.metrics.port=80 metrics
 }

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Callable, overload
 
 from quorla import jobs
 from quorla.amounts import Amount, Duration
-from quorla.context import Cancelled, LocalWork, Say, Steps
-from quorla.errors import Failure, JobNotSucceeded
+from quorla.context import LocalWork, Say, Steps
+from quorla.errors import JobNotSucceeded
 from quorla.events import EventKey
 from quorla.execs import ExecOptions, ExecOutput
 from quorla.files import FileMethods, Files, RunResult, large
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
     from quorla.client import Client
-
-__all__ = ["Cancelled", "Failure", "Function", "Job"]
 
 
 class Job(Steps, FileMethods):
@@ -303,6 +301,3 @@ class Job(Steps, FileMethods):
             return await work()
 
         return asyncio.run_coroutine_threadsafe(run(), self._loop or spare_loop()).result()
-
-
-Function = Callable[[Any, Job], Any]

@@ -20,12 +20,8 @@
 {{- $_ := set $config "http" (dict "bind" (printf "%s:7711" $any) "cert" "/run/quorla/tls/tls.crt" "key" "/run/quorla/tls/tls.key") -}}
 {{- end -}}
 {{- if $values.service.gateway -}}
-{{- $gateway := dict "bind" (printf "%s:7780" $any) -}}
-{{- /* Kubernetes removes a pod's endpoints only while it sends SIGTERM, and Google keeps idle connections for 600 seconds. Older images refuse these keys. */ -}}
-{{- if not (regexMatch "^v?0[.][1-3][.]" ($values.image.tag | default "")) -}}
-{{- $gateway = merge $gateway (dict "stop_delay" "15s" "health_path" "/.quorla/ready" "keep_alive" "620s") -}}
-{{- end -}}
-{{- $_ := set $config "gateway" $gateway -}}
+{{- /* Kubernetes removes a pod's endpoints only while it sends SIGTERM, and Google keeps idle connections for 600 seconds. */ -}}
+{{- $_ := set $config "gateway" (dict "bind" (printf "%s:7780" $any) "stop_delay" "15s" "health_path" "/.quorla/ready" "keep_alive" "620s") -}}
 {{- end -}}
 {{- end -}}
 {{- /* A job that takes too much memory ends its whole container, so an array of them could end all voters. */ -}}

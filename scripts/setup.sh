@@ -106,10 +106,12 @@ install_rocksdb() {
     micromamba create --yes --quiet --prefix "$rocksdb" --channel conda-forge --override-channels \
         "rocksdb=${rocksdb##*-}=*_default" "libstdcxx-devel_$platform" zstd-static zlib || return
     mkdir "$link" && cp "$rocksdb/lib/librocksdb.a" "$link" || return
-    # conda-forge has no static Snappy, but the crate has its source.
+    # conda-forge has no static Snappy. The crate has the source of an earlier one, which lacks one overload.
     crate=$(cargo metadata --locked --format-version 1 | grep -o '"[^"]*/librocksdb-sys-[^"/]*/Cargo.toml' | cut -c2-) || return
     crate=$(dirname "$crate")
-    g++ -O1 -DNDEBUG -fPIC -r -I "$crate" -o "$link/snappy.o" "$crate"/snappy/snappy{,-sinksource}.cc || return
+    g++ -O1 -DNDEBUG -fPIC -r -I "$crate" -o "$link/snappy.o" "$crate"/snappy/snappy{,-sinksource}.cc -x c++ - <<<'
+        #include "snappy/snappy.h"
+        namespace snappy { size_t Compress(Source* in, Sink* out) { return Compress(in, out, {}); } }' || return
     # The crate links only RocksDB and `stdc++`. A linker script with that name adds what this RocksDB needs.
     printf 'INPUT("%s")\n' "$rocksdb/link/snappy.o" "$rocksdb"/lib/lib{zstd,bz2,z}.a "$rocksdb"/lib/gcc/*/*/libstdc++.a \
         >"$link/libstdc++.so"

@@ -67,11 +67,13 @@ compile() { # further flags for rustc
         flags+=("--remap-path-prefix=${own_paths[at]}=${neutral_paths[at]}")
         c_flags+=("-ffile-prefix-map=${own_paths[at]}=${neutral_paths[at]}")
     done
+    # Each build names the same packages: other features would change the names of functions, which a profile must match.
     # With --target, build scripts and macros are compiled without these flags. Clippy as a wrapper would optimise less.
     env -u RUSTC_WORKSPACE_WRAPPER "CC_$target=$cache$cc" "CXX_$target=$PWD/scripts/cxx.sh" QUORLA_CXX="$cxx" "CFLAGS_$target=${c_flags[*]}" \
         "AR_$target=${tools}ar" "CARGO_TARGET_${target^^}_LINKER=$cc" \
         CARGO_ENCODED_RUSTFLAGS="$(IFS=$'\x1f'; echo "${flags[*]}")" \
-        cargo build --locked --release --package quorla-cli --package quorla-remote --target "$triple" --target-dir "$out/build"
+        cargo build --locked --release --package=quorla-{cli,remote,benches} --bin=quorla{,-remote} ${also:+"--bin=$also"} \
+        --target "$triple" --target-dir "$out/build"
 }
 
 build() {
@@ -80,7 +82,7 @@ build() {
         compile
     else
         scripts/profile.sh >/dev/null
-        compile "-Cprofile-generate=$out/counts"
+        also=quorla-bench compile "-Cprofile-generate=$out/counts"
         # Cargo notices a new profile only by its name.
         local profile=$out/build/$(date +%s).profdata
         scripts/profile.sh "$program" "$out/counts" "$profile"

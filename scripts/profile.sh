@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `profile.sh PROGRAM COUNTS PROFILE` records how often each function and branch runs under load, for `make package PGO=1`.
-# PROGRAM must be built with -Cprofile-generate. Its counts go into the folder COUNTS, and are merged into the file PROFILE.
+# PROGRAM, a `quorla`, and the `quorla-bench` beside it must be built with -Cprofile-generate. Their counts go into the folder
+# COUNTS, and are merged into the file PROFILE.
 #
 # `profile.sh` without arguments prints the path of llvm-profdata, or says how to get it.
 set -euo pipefail
@@ -19,15 +20,15 @@ rm -rf "$counts"
 export LLVM_PROFILE_FILE=$counts/%4m.profraw
 "$quorla" demo
 for in_flight in 1 64 256; do
-    "$quorla" bench submit --nodes 3 --in-flight "$in_flight" --seconds 5
-    "$quorla" bench noop --nodes 3 --in-flight "$in_flight" --seconds 5
+    "$quorla-bench" submit --nodes 3 --in-flight "$in_flight" --seconds 5
+    "$quorla-bench" noop --nodes 3 --in-flight "$in_flight" --seconds 5
 done
 # With so few jobs retained, the code that removes old ones is counted, too.
-"$quorla" bench noop --nodes 3 --in-flight 256 --seconds 5 --set retention.jobs=1000
-"$quorla" bench echo --size 2KiB --seconds 5
-"$quorla" bench keys --calls 30000 --keys 1000
-"$quorla" bench process --jobs 30000
-"$quorla" bench array --tasks 5000
+"$quorla-bench" noop --nodes 3 --in-flight 256 --seconds 5 --set retention.jobs=1000
+"$quorla-bench" echo --size 2KiB --seconds 5
+"$quorla-bench" keys --calls 30000 --keys 1000
+"$quorla-bench" process --jobs 30000
+"$quorla-bench" array --tasks 5000
 
 "$profdata" merge -o "$profile" "$counts"
 rm -rf "$counts"

@@ -40,9 +40,9 @@ if [ -n "$packages" ]; then
     # With quorla-features, the dependencies are those that the whole workspace has built already.
     selection=(--package quorla-features)
     for package in $packages; do selection+=(--package "$package"); done
-    # These tests start the program, which cargo builds by itself only for the tests of quorla-cli.
-    [[ " ${selection[*]} " != *" quorla-tests "* ]] || cargo build "${selection[@]}" --package quorla-cli --package quorla-remote \
-        --bin quorla --bin quorla-remote --test all
+    # These tests start programs, which cargo builds by itself only for the tests of their own packages.
+    [[ " ${selection[*]} " != *" quorla-tests "* ]] || cargo build "${selection[@]}" --package=quorla-{cli,remote,benches} \
+        --bin=quorla{,-remote,-bench} --test all
 fi
 
 # The runner hides the output of tests that pass. A caller that sets this variable prints the file itself.

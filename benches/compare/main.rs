@@ -3,16 +3,16 @@
 mod turns;
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use anyhow::Result;
 use clap::Parser;
-use quorla_benches::rates::{bench, per_s, spread};
+use quorla_benches::rates::{self, bench, per_s, spread};
 
 /// Compare the speed of two builds of Quorla
 ///
-/// Each build runs `quorla bench` with its own cluster. They take turns of 57 ms, and the other one is frozen
-/// meanwhile. So a change of the machine's speed affects both alike.
+/// Each build runs its own cluster, under the load of the `quorla-bench` beside this program. They take turns of 57 ms, and
+/// the other one is frozen meanwhile. So a change of the machine's speed affects both alike.
 #[derive(Parser)]
 #[command(name = "compare")]
 struct Arguments {
@@ -51,20 +51,19 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-/// The rate of `bench files` is that of its upload, so its other parts are as small as they can be.
-fn upload(quorla: &Path) -> Command {
-    let mut command = Command::new(quorla);
-    command.args(["bench", "files", "--size", "512MiB", "--project-files", "1", "--tasks", "1", "-o", "json"]);
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command
+/// The rate of the workload `files` is that of its upload, so its other parts are as small as they can be.
+fn upload(quorla: &Path) -> Result<Command> {
+    let mut command = rates::workload(quorla, "files")?;
+    command.args(["--size", "512MiB", "--project-files", "1", "--tasks", "1"]);
+    Ok(command)
 }
 
 impl Arguments {
-    async fn row(&self, workload: &str, in_flight: u32, command: impl Fn(&Path) -> Command) -> Result<String> {
+    async fn row(&self, workload: &str, in_flight: u32, command: impl Fn(&Path) -> Result<Command>) -> Result<String> {
         let mut ratios = Vec::new();
         for round in 1..=self.rounds {
             eprintln!("{workload}, {in_flight} in flight: round {round} of {}", self.rounds);
-            let mut commands = [command(&self.before), command(&self.after)];
+            let mut commands = [command(&self.before)?, command(&self.after)?];
             commands[1].args(self.encrypted.then_some("--encrypted"));
             let [before, after] = turns::run(commands).await?;
             ratios.push(per_s(&after)? / per_s(&before)?);

@@ -1,4 +1,4 @@
-//! The workloads `submit` and `noop` of `quorla bench`, for NATS. Each returns its rate per second.
+//! The workloads `submit` and `noop` of `quorla-bench`, for NATS. Each returns its rate per second.
 
 use std::time::{Duration, Instant};
 

@@ -89,11 +89,11 @@ impl Arguments {
             Workload::Submit => "submit",
             Workload::Call => "noop",
         };
-        let mut command = bench(&self.quorla, name, in_flight, self.seconds);
+        let mut command = bench(&self.quorla, name, in_flight, self.seconds)?;
         if self.one_quorla_node {
             command.args(["--nodes", "1"]);
         }
-        per_s(&command.output().with_context(|| format!("start {}", self.quorla.display()))?)
+        per_s(&command.output().context("start quorla-bench")?)
     }
 
     fn nats_per_s(&self, workload: Workload, in_flight: u32) -> Result<f64> {

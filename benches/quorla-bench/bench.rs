@@ -1,70 +1,41 @@
-//! `quorla bench`: puts load on a temporary cluster of real processes. All workloads report their results in the same
-//! form.
+//! The workloads that `quorla bench` does not have. They report their results in its form.
 
 mod agents;
 mod array;
 mod calls;
 mod cancel;
-mod disk;
 mod echo;
-mod failover;
 mod files;
-mod floor;
 mod growth;
 mod idle;
-mod load;
-mod measured;
 mod nodes;
 mod process;
 mod sandbox;
 mod schedules;
-mod seen;
 mod sessions;
 mod spawn;
-mod submit;
-mod takeover;
 mod workspace;
 
-use std::path::PathBuf;
+use std::path::Path;
 
 use clap::{Args, Subcommand};
+use quorla_cli::bench::floor::{Floor, LASTS};
+use quorla_cli::bench::load::Pacing;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::bench::{BenchClusterFlags, Paced, beside_floor};
+use quorla_cli::local::{LocalCluster, Settings};
 use quorla_client::clock::Stopwatch;
-
-use crate::configured::EveryNode;
-use crate::dev::NODES_MAX;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::figures::Figures;
-use crate::local::{LocalCluster, Settings};
-use crate::number::between;
-use crate::output::Output;
-use crate::stop::Stop;
-use crate::temporary_cluster;
-pub(crate) use disk::measure as measure_disk;
-use floor::Floor;
-use load::Pacing;
-use measured::Measured;
-
-/// Help that applies to all workloads.
-pub(crate) const SHAPE: &str = "Every workload reports its rate per second; \"floor\", the rate of the same basic \
-    operation on this machine without a cluster, measured before and after; and \"ratio\", the rate divided by the \
-    floor. To compare machines, compare the ratios. A missed goal does not fail the command, because machines \
-    differ. If a check fails, for example because a job has no result, the exit code is 1 and \"holds\" is false in the \
-    JSON output. That output is one object per line.";
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BenchCommand {
-    /// Measure accepted submits per second
-    #[command(after_help = "Examples:\n  quorla bench submit --nodes 3 --in-flight 256 --seconds 20 -o json\n  \
-        quorla bench submit --rate 2000\n\n\
-        The jobs are delayed until tomorrow, so that only submitting is measured. Each is acknowledged once a majority \
-        of the voters has synced it to disk. The floor is appends of 4 KiB with fdatasync on the same disk. \
-        The load ends early when a million jobs wait, which is the most that a cluster accepts.")]
-    Submit(Paced),
     /// Measure calls of a function that does nothing
     #[command(
-        after_help = "Examples:\n  quorla bench noop --in-flight 1 -o json\n  quorla bench noop --in-flight 256\n  \
-        quorla bench noop --rate 500 --seconds 30\n\n\
+        after_help = "Examples:\n  quorla-bench noop --in-flight 1 -o json\n  quorla-bench noop --in-flight 256\n  \
+        quorla-bench noop --rate 500 --seconds 30\n\n\
         Each call is a job that is submitted to a worker and waited for. The worker has 160 slots. It runs in this \
         process, with its own connection, because another process would compete for the processors. With --rate, the \
         latency of a call counts from when it was due, so that a stall is measured in full. The floor is appends of 4 \
@@ -73,31 +44,31 @@ pub(crate) enum BenchCommand {
     Noop(Paced),
     /// Measure calls of a function that returns its input
     #[command(
-        after_help = "Examples:\n  quorla bench echo\n  quorla bench echo --size 32KiB --in-flight 256 -o json\n\n\
-        Like bench noop, but each call has an input and a result, which the cluster stores. The input is a JSON string \
+        after_help = "Examples:\n  quorla-bench echo\n  quorla-bench echo --size 32KiB --in-flight 256 -o json\n\n\
+        Like noop, but each call has an input and a result, which the cluster stores. The input is a JSON string \
         of made-up words, which compresses like English text. A result that differs from its input is a failure. Each node stores every input and \
         result, so a long run needs gigabytes of space. Use --data-dir to choose the disk."
     )]
     Echo(echo::Echo),
     /// Measure how soon a waiting client learns that a job has ended
-    #[command(after_help = "Examples:\n  quorla bench wait -o json\n  quorla bench wait --in-flight 160\n\n\
-        Like bench noop, but each call takes 100 ms, so that the cluster is almost idle. The result is the time from the \
+    #[command(after_help = "Examples:\n  quorla-bench wait -o json\n  quorla-bench wait --in-flight 160\n\n\
+        Like noop, but each call takes 100 ms, so that the cluster is almost idle. The result is the time from the \
         end of the function until the waiting client has the answer.")]
     Wait(Paced),
     /// Measure calls with keys, whose function keeps state for each key
-    #[command(after_help = "Example:\n  quorla bench keys --calls 1000000 --keys 10000 --in-flight 256 -o json\n\n\
+    #[command(after_help = "Example:\n  quorla-bench keys --calls 1000000 --keys 10000 --in-flight 256 -o json\n\n\
         The keys take turns. Each call adds one to the state of its key, and a wrong number is a \
-        failure. The last tenth of the calls should be as fast as the first. Compare the rate with that of bench noop.")]
+        failure. The last tenth of the calls should be as fast as the first. Compare the rate with that of the workload noop.")]
     Keys(Keys),
     /// Measure the time between two steps of a function
-    #[command(after_help = "Example:\n  quorla bench steps --steps 1000 -o json\n\n\
+    #[command(after_help = "Example:\n  quorla-bench steps --steps 1000 -o json\n\n\
         The steps are calls of a function that does nothing, one after the other. As many calls without steps are \
         measured first. The pause between two steps should be at most twice as long as such a call.")]
     Steps(Chain),
     /// Measure single jobs per second from submit to end, and the latency of lists meanwhile
     #[command(
-        after_help = "Examples:\n  quorla bench process --jobs 10000 -o json\n  quorla bench process --in-flight 16\n  \
-        quorla bench process --rate 200 --seconds 30\n\n\
+        after_help = "Examples:\n  quorla-bench process --jobs 10000 -o json\n  quorla-bench process --in-flight 16\n  \
+        quorla-bench process --rate 200 --seconds 30\n\n\
         The jobs are /bin/true. By default, --jobs of them are submitted in batches. With --in-flight or --rate, jobs are \
         submitted one by one for --seconds, and each is timed to its end. The floor is how many such processes this \
         machine starts per second in two threads. Meanwhile a client keeps requesting lists of 100 jobs and measures how \
@@ -105,27 +76,17 @@ pub(crate) enum BenchCommand {
     )]
     Process(Process),
     /// Measure tasks per second of one large array, optionally while leaders are killed
-    #[command(after_help = "Example:\n  quorla bench array --tasks 100000 --kills 2 -o json\n\n\
-        The tasks are /bin/true, so that only scheduling and starting are measured; the floor is that of bench \
+    #[command(after_help = "Example:\n  quorla-bench array --tasks 100000 --kills 2 -o json\n\n\
+        The tasks are /bin/true, so that only scheduling and starting are measured; the floor is that of the workload \
         process. At the end every task is read again, and one without exactly one result is a failure.")]
     Array(Array),
     /// Measure how long it takes to cancel many jobs by a filter
-    #[command(after_help = "Example:\n  quorla bench cancel --jobs 50000 -o json\n\n\
+    #[command(after_help = "Example:\n  quorla-bench cancel --jobs 50000 -o json\n\n\
         The jobs wait in a paused queue, and are cancelled as by `quorla job cancel --queue`. Each gets its row in the \
         audit log. The goal is 5 s for 50,000 jobs. A job that is still live afterwards is a failure.")]
     Cancel(cancel::CancelWorkload),
-    /// Measure failover: how long submits stall after the leader dies
-    #[command(
-        after_help = "Examples:\n  quorla bench failover --kills 10 -o json\n  quorla bench failover --rate 1000\n\n\
-        The leader is killed and restarted under a steady load of submits. The report has the longest time without an \
-        accepted submit for each kill; the goals are a median of 1 s and a maximum of 3 s. It also has the latency of \
-        submits, counted from when each was due. At the end, one more leader is killed while it runs a job. The report \
-        has the time until the next attempt of that job prints, which includes waiting for the old lease to expire. \
-        A high --rate can fill the cluster with delayed jobs; then there are fewer kills."
-    )]
-    Failover(Failover),
     /// Measure how submits, lists, memory and a restart change with the number of jobs
-    #[command(after_help = "Example:\n  quorla bench growth --jobs 1000000 -o json\n\n\
+    #[command(after_help = "Example:\n  quorla-bench growth --jobs 1000000 -o json\n\n\
         Submits and lists are measured with 1,000 waiting jobs, with a tenth of --jobs, and with 99 % of them. Then --jobs \
         calls of an empty function run, and both are measured again. The report begins with the rate of these calls. At the \
         end, a node is killed and restarted.\n\n\
@@ -140,19 +101,19 @@ pub(crate) enum BenchCommand {
     Growth(growth::Growth),
     /// Measure the time to the first job of a new cluster, and what idle nodes use
     #[command(
-        after_help = "Examples:\n  quorla bench idle --nodes 3 -o json\n  quorla bench idle --nodes 3 --workers 50\n\n\
+        after_help = "Examples:\n  quorla-bench idle --nodes 3 -o json\n  quorla-bench idle --nodes 3 --workers 50\n\n\
         The nodes are idle for a minute before they are measured. The report has the highest use of any node. The rate \
         is how many nodes were started per second until the first job was done; its floor is processes of /bin/true."
     )]
     Idle(Idle),
     /// Measure the cost of idle schedules, and the delay of runs when many schedules are due at once
-    #[command(after_help = "Example:\n  quorla bench schedules --idle 100000 --due 10000 -o json\n\n\
+    #[command(after_help = "Example:\n  quorla-bench schedules --idle 100000 --due 10000 -o json\n\n\
         First the CPU use of the nodes is measured while no schedule is due. Then more schedules are applied, all due \
         in the same second. The report has the time from that second until a majority has stored all their runs. Their \
         queue is paused, so the runs start no processes. The goals are 2 % of a core and 5 s.")]
     Schedules(Schedules),
     /// Measure what busy sessions cost, and how soon a key is echoed
-    #[command(after_help = "Example:\n  quorla bench sessions --sessions 50 -o json\n\n\
+    #[command(after_help = "Example:\n  quorla-bench sessions --sessions 50 -o json\n\n\
         Each session runs `top`, and has a viewer. The CPU use is that of the nodes, without `top` itself. Then keys are \
         typed in further sessions, one on each node.")]
     Sessions(sessions::Sessions),
@@ -168,33 +129,6 @@ pub(crate) enum BenchCommand {
     /// Measure a cluster with a thousand light nodes, which simulate their jobs: leases, lists, tasks and files
     #[command(after_help = nodes::EXAMPLES)]
     Nodes(nodes::NodesWorkload),
-}
-
-/// The cluster that is measured.
-#[derive(Debug, Args)]
-struct BenchClusterFlags {
-    /// Number of nodes
-    #[arg(long, default_value_t = 3, value_parser = between(1, NODES_MAX))]
-    nodes: u8,
-    /// Directory for the data and logs of the cluster [default: a temporary directory]
-    #[arg(long, value_name = "PATH")]
-    data_dir: Option<PathBuf>,
-    /// Milliseconds to add to each round trip between two nodes; clients are not delayed
-    #[arg(long, value_name = "MS", value_parser = between::<u64>(1, 1_000))]
-    round_trip_ms: Option<u64>,
-    /// Encrypt the data of the cluster, with a key that is no secret
-    #[arg(long)]
-    encrypted: bool,
-    #[command(flatten)]
-    every_node: EveryNode,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct Paced {
-    #[command(flatten)]
-    place: BenchClusterFlags,
-    #[command(flatten)]
-    pacing: Pacing,
 }
 
 #[derive(Debug, Args)]
@@ -249,18 +183,6 @@ pub(crate) struct Array {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Failover {
-    #[command(flatten)]
-    place: BenchClusterFlags,
-    /// How many times to kill and restart the leader
-    #[arg(long, default_value_t = 5, value_parser = between::<u32>(1, 1000))]
-    kills: u32,
-    /// Submits per second
-    #[arg(long, default_value_t = 200, value_parser = between::<u32>(1, 100_000))]
-    rate: u32,
-}
-
-#[derive(Debug, Args)]
 pub(crate) struct Idle {
     #[command(flatten)]
     place: BenchClusterFlags,
@@ -290,14 +212,13 @@ pub(crate) struct Schedules {
 impl BenchCommand {
     fn place(&self) -> &BenchClusterFlags {
         match self {
-            Self::Submit(arguments) | Self::Noop(arguments) | Self::Wait(arguments) => &arguments.place,
+            Self::Noop(arguments) | Self::Wait(arguments) => &arguments.place,
             Self::Echo(arguments) => &arguments.paced.place,
             Self::Keys(arguments) => &arguments.place,
             Self::Steps(arguments) => &arguments.place,
             Self::Process(arguments) => &arguments.place,
             Self::Array(arguments) => &arguments.place,
             Self::Cancel(arguments) => &arguments.place,
-            Self::Failover(arguments) => &arguments.place,
             Self::Growth(arguments) => &arguments.place,
             Self::Idle(arguments) => &arguments.place,
             Self::Schedules(arguments) => &arguments.place,
@@ -309,70 +230,46 @@ impl BenchCommand {
         }
     }
 
-    fn settings(&self) -> Settings {
-        let voters = usize::from(self.place().nodes);
-        let workers = match self {
-            Self::Idle(arguments) => usize::from(arguments.workers),
-            Self::Files(_) => files::WORKERS,
-            _ => 0,
-        };
-        let mut overrides = match self {
-            Self::Growth(_) => growth::overrides(),
-            Self::Sandbox(_) => sandbox::overrides(),
-            _ => Vec::new(),
-        };
-        if self.place().encrypted {
-            overrides.push(("encryption.key".to_owned(), format!("command:echo {}", "be".repeat(32))));
+    fn settings(&self, program: &Path) -> Settings {
+        let mut settings = self.place().settings(Some(program));
+        let mut overrides = Vec::new();
+        match self {
+            Self::Idle(arguments) => settings.nodes += usize::from(arguments.workers),
+            Self::Files(_) => settings.nodes += files::WORKERS,
+            Self::Growth(_) => overrides = growth::overrides(),
+            Self::Sandbox(_) => overrides = sandbox::overrides(),
+            Self::Array(arguments) => settings.slots = Some(arguments.slots),
+            Self::Sessions(arguments) => settings.slots = Some(arguments.sessions + 1),
+            _ => {}
         }
-        overrides.extend_from_slice(&self.place().every_node.overrides);
-        Settings {
-            nodes: voters + workers,
-            voters: Some(voters),
-            directory: self.place().data_dir.clone(),
-            round_trip: self.place().round_trip_ms.map(std::time::Duration::from_millis),
-            slots: match self {
-                Self::Array(arguments) => Some(arguments.slots),
-                Self::Sessions(arguments) => Some(arguments.sessions + 1),
-                _ => None,
-            },
-            log_filter: "warn".to_owned(),
-            overrides,
-            ..Settings::default()
-        }
+        // The user's keys come last, so that they count.
+        overrides.append(&mut settings.overrides);
+        Settings { overrides, ..settings }
     }
 
     fn floor(&self) -> Result<Floor, Fault> {
-        if matches!(self, Self::Process(_) | Self::Array(_) | Self::Idle(_) | Self::Sandbox(_)) {
-            return Ok(Floor::Spawn);
-        }
-        let directory = self.place().data_dir.clone().unwrap_or_else(std::env::temp_dir);
-        std::fs::create_dir_all(&directory)
-            .map_err(|error| Fault::other(format!("use the directory {}", directory.display()), error))?;
         Ok(match self {
-            Self::Files(terms) => Floor::Copies { directory, mebibytes: terms.mebibytes(), copies: terms.place.nodes },
-            _ => Floor::Fdatasync(directory),
+            Self::Process(_) | Self::Array(_) | Self::Idle(_) | Self::Sandbox(_) => {
+                Floor::new("spawn", "without a cluster: /bin/true in two threads", || spawn::measure(LASTS))
+            }
+            Self::Files(terms) => {
+                let directory = terms.place.directory()?;
+                let mebibytes = terms.mebibytes();
+                let copies = terms.place.nodes;
+                let words = "without a cluster: hash, write and sync a copy for each voter";
+                Floor::new("copies", words, move || files::content::floor(&directory, mebibytes, copies))
+            }
+            _ => Floor::fdatasync(self.place().directory()?),
         })
     }
 }
 
-pub(crate) async fn run(command: &BenchCommand, output: &Output) -> Result<Exit, Fault> {
+pub(crate) async fn run(command: &BenchCommand, program: &Path, output: &Output) -> Result<Exit, Fault> {
     if matches!(command, BenchCommand::Nodes(terms) if terms.host) {
         return nodes::host::run().await;
     }
-    let floor = command.floor()?;
-    // Ctrl-C while the floor is measured takes effect afterwards, so that its file is removed.
-    let mut stop = Stop::or_hangup()?;
-    let before_per_s = floor.per_s(output).await?;
-    let since = Stopwatch::start();
-    let work = async |cluster: &mut LocalCluster| measure(cluster, since, command, output).await;
-    let Some(measured) = temporary_cluster::run(command.settings(), &mut stop, output, work).await? else {
-        return Ok(Exit::INTERRUPTED);
-    };
-    // The speed of a shared machine changes, so the floor is measured before and after.
-    let floor_per_s = f64::midpoint(before_per_s, floor.per_s(output).await?);
-    let workload = measured.workload;
-    let exit = print(workload, measured.beside(&floor, floor_per_s), output)?;
-    Ok(if stop.was_asked() { Exit::INTERRUPTED } else { exit })
+    let work = async |cluster: &mut LocalCluster, since: Stopwatch| measure(cluster, since, command, output).await;
+    beside_floor(command.settings(program), &command.floor()?, output, work).await
 }
 
 async fn measure(
@@ -382,7 +279,6 @@ async fn measure(
     output: &Output,
 ) -> Result<Measured, Fault> {
     match command {
-        BenchCommand::Submit(Paced { pacing, .. }) => submit::measure(cluster, pacing, output).await,
         BenchCommand::Noop(Paced { pacing, .. }) => calls::noop(cluster, pacing, output).await,
         BenchCommand::Echo(terms) => echo::measure(cluster, terms, output).await,
         BenchCommand::Wait(Paced { pacing, .. }) => calls::wait(cluster, pacing, output).await,
@@ -394,7 +290,6 @@ async fn measure(
         BenchCommand::Process(Process { jobs, pacing, .. }) => process::measure(cluster, *jobs, pacing, output).await,
         BenchCommand::Array(Array { tasks, kills, .. }) => array::measure(cluster, *tasks, *kills, output).await,
         BenchCommand::Cancel(terms) => cancel::measure(cluster, terms, output).await,
-        BenchCommand::Failover(Failover { kills, rate, .. }) => failover::measure(cluster, *kills, *rate, output).await,
         BenchCommand::Idle(Idle { seconds, .. }) => idle::measure(cluster, since, *seconds, output).await,
         BenchCommand::Growth(terms) => growth::measure(cluster, terms, output).await,
         BenchCommand::Files(terms) => files::measure(cluster, terms, output).await,
@@ -404,20 +299,4 @@ async fn measure(
         BenchCommand::Sessions(terms) => sessions::measure(cluster, terms).await,
         BenchCommand::Schedules(terms) => schedules::measure(cluster, terms, output).await,
     }
-}
-
-/// Prints the results. If a check failed, they do not count as a measurement, and the command fails.
-fn print(workload: &str, figures: Figures, output: &Output) -> Result<Exit, Fault> {
-    let holds = figures.holds();
-    let document = figures.document(workload);
-    match output.is_json() {
-        true => output.line(&document.json)?,
-        false => output.document(&document)?,
-    }
-    if holds {
-        return Ok(Exit::OK);
-    }
-    let message = format!("measure {workload}: a check failed");
-    Err(Fault::new(Exit::OTHER, "bench_failed", message)
-        .hint("See the rows marked FAILED; --data-dir keeps the nodes' logs."))
 }

@@ -1,6 +1,6 @@
 //! Input for the micro benches: a ledger in memory, with nodes, and batches of commands to apply to it.
 //!
-//! What a whole cluster does is measured by `quorla bench`, with real processes; [`rates`] runs that.
+//! What a whole cluster does is measured by `quorla-bench`, with real processes; [`rates`] runs that.
 
 pub mod rates;
 

@@ -1,28 +1,22 @@
 //! The command tree. The arguments of each command are declared beside its code.
 
-use crate::function::FunctionCommand;
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ErrorKind};
-use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use clap::{ArgMatches, Args, CommandFactory as _, Parser, Subcommand};
 use quorla_definitions::value::span_ms;
 
 use crate::agent::AgentCommand;
 use crate::apply::Apply;
 use crate::array::ArrayCommand;
 use crate::audit::AuditCommand;
-use crate::backup::BackupCommand;
-use crate::bench::BenchCommand;
 use crate::cluster::ClusterCommand;
-use crate::config::ConfigCommand;
 use crate::console::Console;
 use crate::definition::DefinitionCommand;
-use crate::demo::Demo;
-use crate::dev::Dev;
 use crate::doctor::Doctor;
-use crate::drill::DrillCommand;
 use crate::event::EventCommand;
 use crate::file::FileCommand;
+use crate::function::FunctionCommand;
 use crate::image::ImageCommand;
 use crate::init::Init;
 use crate::job::JobCommand;
@@ -35,6 +29,7 @@ use crate::node::NodeCommand;
 use crate::number::with_negative_values;
 use crate::output::Form;
 use crate::profile::ProfileCommand;
+use crate::program::replace_placeholders;
 use crate::queue::QueueCommand;
 use crate::schedule::ScheduleCommand;
 use crate::secret::SecretCommand;
@@ -42,6 +37,7 @@ use crate::service::ServiceCommand;
 use crate::team::TeamCommand;
 use crate::terminal::list::SessionCommand;
 use crate::token::TokenCommand;
+use crate::without_server::{AnyArguments, AnyVerb};
 use crate::worker::WorkerCommand;
 
 /// The heading of options that every command accepts.
@@ -82,14 +78,12 @@ pub(crate) struct Cli {
     /// How long to retry or wait: 500ms, 30s, 10m
     #[arg(long, global = true, value_parser = span_ms, value_name = "DURATION", help_heading = EVERY)]
     pub(crate) timeout: Option<u64>,
-    #[command(subcommand)]
-    pub(crate) command: Command,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Run a cluster on this machine until Ctrl-C
-    Dev(Dev),
+    Dev(AnyArguments),
     /// Write a small Python or TypeScript project: a function with steps, and its test
     Init(Init),
     /// Submit, watch and manage jobs
@@ -192,22 +186,22 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Profile(ProfileCommand),
     /// Back up the cluster's data, verify backups, and restore a cluster from one
-    #[command(subcommand, after_help = crate::backup::TARGETS)]
-    Backup(BackupCommand),
+    #[command(subcommand)]
+    Backup(AnyVerb),
     /// Check this machine and the cluster for problems, and suggest fixes
     #[command(after_help = crate::doctor::EXAMPLES)]
     Doctor(Doctor),
     /// Check a configuration file
     #[command(subcommand)]
-    Config(ConfigCommand),
+    Config(AnyVerb),
     /// Test how the dev cluster survives the loss of its leader under load
     #[command(subcommand)]
-    Drill(DrillCommand),
+    Drill(AnyVerb),
     /// Start three nodes, kill the leader while jobs run, and check that no job is lost
-    Demo(Demo),
+    Demo(AnyArguments),
     /// Measure the performance of a temporary cluster
-    #[command(subcommand, hide = true, after_help = crate::bench::SHAPE)]
-    Bench(BenchCommand),
+    #[command(subcommand, hide = true)]
+    Bench(AnyVerb),
     /// Print the completion script for a shell
     #[command(after_help = crate::completion::EXAMPLES)]
     Completion(Completion),
@@ -223,18 +217,24 @@ pub(crate) struct Completion {
     pub(crate) shell: clap_complete::Shell,
 }
 
-impl Cli {
-    /// Parses a command line. Its first word is the name of the program.
-    pub(crate) fn read(words: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
-        let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
-        let matches = with_negative_values(Self::command()).try_get_matches_from(&words);
-        Self::from_arg_matches_mut(&mut matches.map_err(|error| negative_value_error(&words, &error).unwrap_or(error))?)
-    }
+/// All commands, with those that a program has added: see [`crate::Program::commands`].
+pub fn tree(added: &clap::Command) -> clap::Command {
+    replace_placeholders(Command::augment_subcommands(Cli::command()).subcommand_required(true), added)
+}
+
+/// Parses a command line. Its first word is the name of the program.
+pub fn read(
+    tree: impl Fn() -> clap::Command,
+    words: impl IntoIterator<Item = impl Into<OsString>>,
+) -> Result<ArgMatches, clap::Error> {
+    let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+    let matches = with_negative_values(tree()).try_get_matches_from(&words);
+    matches.map_err(|error| negative_value_error(tree(), &words, &error).unwrap_or(error))
 }
 
 /// clap takes the `-5s` of `--delay -5s` for the unknown flag `-5`. This parses the words again with `--delay=-5s`, and returns
 /// the error about an invalid value. `None` if there is no such word, or no such error.
-fn negative_value_error(words: &[OsString], error: &clap::Error) -> Option<clap::Error> {
+fn negative_value_error(tree: clap::Command, words: &[OsString], error: &clap::Error) -> Option<clap::Error> {
     let unknown =
         error.get(ContextKind::InvalidArg).filter(|_| error.kind() == ErrorKind::UnknownArgument)?.to_string();
     if !matches!(unknown.as_bytes(), [b'-', b'0'..=b'9']) {
@@ -247,121 +247,5 @@ fn negative_value_error(words: &[OsString], error: &clap::Error) -> Option<clap:
         (lacks_value && value.starts_with(&unknown)).then(|| (at, format!("{option}={value}")))
     })?;
     let words = [&words[..at], &[joined.into()], &words[at + 2..]].concat();
-    Cli::command().try_get_matches_from(words).err().filter(|error| error.kind() == ErrorKind::ValueValidation)
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::CommandFactory as _;
-
-    use super::Cli;
-
-    /// This command and all below it.
-    pub(super) fn all(command: &clap::Command) -> Vec<&clap::Command> {
-        let below = command.get_subcommands().filter(|below| below.get_name() != "help");
-        std::iter::once(command).chain(below.flat_map(all)).collect()
-    }
-
-    fn help(command: &clap::Command) -> String {
-        command.get_after_help().map(ToString::to_string).unwrap_or_default()
-    }
-
-    /// The words of the first command in a line, split as a shell does. Text after two blanks is an explanation for
-    /// people.
-    pub(super) fn words(line: &str) -> Vec<String> {
-        let mut words = vec![String::new()];
-        let mut is_quoted = false;
-        for letter in line.split("  ").next().unwrap_or_default().chars() {
-            match letter {
-                '\'' => is_quoted = !is_quoted,
-                '|' | ';' | '<' | '>' | '&' | '#' if !is_quoted => break,
-                ' ' if !is_quoted => words.push(String::new()),
-                letter => words.last_mut().unwrap().push(letter),
-            }
-        }
-        words.retain(|word| !word.is_empty());
-        words
-    }
-
-    /// All example command lines in the help of all commands.
-    pub(super) fn examples() -> Vec<String> {
-        let root = Cli::command();
-        let helps: Vec<String> = all(&root).into_iter().map(help).collect();
-        let lines = helps.iter().flat_map(|help| help.lines()).map(str::trim);
-        lines.filter(|line| line.starts_with("quorla ")).map(str::to_owned).collect()
-    }
-
-    #[test]
-    fn every_command_has_examples_and_takes_the_form_of_its_output() {
-        let mut root = Cli::command();
-        root.build();
-        for command in all(&root).into_iter().filter(|command| !command.has_subcommands()) {
-            let name = command.get_bin_name().unwrap_or_default();
-            assert!(help(command).contains("Example"), "{name} has no example in its help");
-            assert!(command.get_arguments().any(|argument| argument.get_id() == "output"), "{name} takes no -o");
-        }
-    }
-
-    /// Each command line must be refused with an error that contains the advice beside it.
-    fn check_refused(rows: &[(&str, &str)]) {
-        for (line, advice) in rows {
-            let said = Cli::read(words(line)).unwrap_err().to_string();
-            assert!(said.contains(advice), "{line}: {said}");
-        }
-    }
-
-    #[test]
-    fn a_negative_number_is_a_value_only_where_a_number_is_expected() {
-        check_refused(&[
-            ("quorla job submit --priority -1 -- true", "write a whole number from 0 to 100"),
-            ("quorla job logs 3f2k --tail -5", "write a whole number without a sign, such as 3"),
-            ("quorla definition info nightly -1", "write a whole number without a sign, such as 3"),
-            ("quorla job submit --name -1 -- true", "unexpected argument '-1'"),
-        ]);
-    }
-
-    #[test]
-    fn a_negative_value_with_a_unit_gets_the_advice_of_its_option() {
-        check_refused(&[
-            ("quorla job submit --delay -5s -- true", "\"-5s\" is not a duration"),
-            ("quorla job submit --memory -10GiB -- true", "\"-10GiB\" is not a size"),
-            ("quorla job list --since -1h", "write an age (90s, 2h)"),
-            ("quorla job submit --wait -5s -- true", "unexpected argument '-5'"),
-            ("quorla job submit --memory=1GiB -1 -- true", "unexpected argument '-1'"),
-            ("quorla job submit -p5 -1 -- true", "unexpected argument '-1'"),
-            ("quorla job submit --delay --wait -- true", "a value is required for '--delay"),
-        ]);
-    }
-
-    #[test]
-    fn mistyped_numbers_get_advice_instead_of_a_rust_error() {
-        let rust_error = "many".parse::<u8>().unwrap_err().to_string();
-        let root = Cli::command();
-        for command in all(&root) {
-            for argument in command.get_arguments() {
-                let alone = clap::Arg::new("value").value_parser(argument.get_value_parser().clone());
-                let read = clap::Command::new("quorla").arg(alone).try_get_matches_from(["quorla", "many"]);
-                let said = read.err().map(|error| error.to_string()).unwrap_or_default();
-                assert!(!said.contains(&rust_error), "{} of {}: {said}", argument.get_id(), command.get_name());
-            }
-        }
-    }
-
-    #[test]
-    fn help_leaves_out_the_measuring_tools() {
-        let mut root = Cli::command();
-        let drill = root.find_subcommand_mut("drill").unwrap().render_help().to_string();
-        assert!(drill.contains("  kill-leader ") && !root.render_help().to_string().contains("  bench "));
-        for tool in ["soak", "renewal", "overload", "workers"] {
-            assert!(!drill.contains(&format!("  {tool} ")), "{drill}");
-        }
-    }
-
-    #[test]
-    fn every_example_is_a_line_that_can_be_typed() {
-        for example in examples() {
-            let read = Cli::read(words(&example));
-            assert!(read.is_ok(), "{example}: {}", read.unwrap_err());
-        }
-    }
+    tree.try_get_matches_from(words).err().filter(|error| error.kind() == ErrorKind::ValueValidation)
 }

@@ -9,7 +9,7 @@ use quorla_client::{ParseTokenError, Token, text};
 use crate::fault::Fault;
 
 /// The token in this text: the text itself, `-` for standard input, or the name of a file that holds it.
-pub(crate) fn token(text: &str) -> Result<Token, Fault> {
+pub fn token(text: &str) -> Result<Token, Fault> {
     let error = match text.parse() {
         Ok(token) => return Ok(token),
         Err(error) => error,

@@ -3,13 +3,7 @@
 mod admission;
 mod authority;
 mod copies;
-#[cfg(feature = "server")]
-mod init;
 mod members;
-#[cfg(feature = "server")]
-mod recover;
-#[cfg(feature = "server")]
-mod reset;
 mod revoke;
 mod rotate;
 mod upgrade;
@@ -18,16 +12,14 @@ mod voters;
 use clap::Subcommand;
 use quorla_client::{Client, ClusterStatus, DrainView, GPU, NodeDisk, NodeRole, NodeView};
 
+use crate::Program;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, date, json, span};
 use crate::session::Session;
 use crate::watch::Watch;
-#[cfg(not(feature = "server"))]
-use crate::without_server::cluster::{init, recover, reset};
+use crate::without_server::{AnyArguments, refuse};
 
-#[cfg(feature = "server")]
-pub(crate) use init::birth_fault;
 pub(crate) use members::{is_working_voter, node_votes, spare_voters};
 
 /// How long the status waits for the voters' file sets.
@@ -36,14 +28,13 @@ const FILES_WAIT: std::time::Duration = std::time::Duration::from_secs(3);
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
     /// Create a cluster; the node of this machine is its first one
-    #[command(after_help = init::EXAMPLES)]
-    Init(init::Init),
+    Init(AnyArguments),
     /// Create a join token for one node, or for any number of nodes of a pool
     #[command(name = "join-token", after_help = admission::JOIN_EXAMPLES)]
     JoinToken(admission::JoinToken),
     /// Replace the administrator's token, on the machine of a node that stores the cluster's data
-    #[command(name = "reset-admin-token", after_help = reset::EXAMPLES)]
-    ResetAdminToken(reset::ResetAdminToken),
+    #[command(name = "reset-admin-token")]
+    ResetAdminToken(AnyArguments),
     /// Show leader, term, applied indexes, lag, slots and memory; works without a quorum
     #[command(
         after_help = "Examples:\n  quorla cluster status\n  quorla cluster status --watch\n  quorla cluster status -o json\n\n\
@@ -74,15 +65,19 @@ pub(crate) enum ClusterCommand {
     #[command(subcommand)]
     Upgrade(upgrade::UpgradeCommand),
     /// Recover a cluster that has permanently lost a majority of its voters; first reports what may be lost
-    #[command(after_help = recover::EXAMPLES)]
-    Recover(recover::Recover),
+    Recover(AnyArguments),
 }
 
-pub(crate) async fn run(command: ClusterCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
+pub(crate) async fn run(
+    command: ClusterCommand,
+    program: &dyn Program,
+    session: &Session,
+    output: &Output,
+) -> Result<Exit, Fault> {
     match command {
-        ClusterCommand::Init(init) => init::run(init, output),
+        ClusterCommand::Init(_) => refuse("cluster init"),
         ClusterCommand::JoinToken(asked) => admission::join_token(asked, session, output).await,
-        ClusterCommand::ResetAdminToken(asked) => reset::run(asked, output).await,
+        ClusterCommand::ResetAdminToken(_) => refuse("cluster reset-admin-token"),
         ClusterCommand::Status(watch) => {
             let connected = session.connect().await?;
             watch.run(output, async |output: &Output| status(&connected.client, output).await).await
@@ -92,9 +87,9 @@ pub(crate) async fn run(command: ClusterCommand, session: &Session, output: &Out
         ClusterCommand::TransferLeader(asked) => voters::transfer(asked, session, output).await,
         ClusterCommand::Ca => authority::run(session, output).await,
         ClusterCommand::RotateCa(rotate) => rotate::run(rotate, session, output).await,
-        ClusterCommand::Revoke(revoke) => revoke::run(revoke, session, output).await,
-        ClusterCommand::Upgrade(upgrade) => upgrade::run(&upgrade, session, output).await,
-        ClusterCommand::Recover(recover) => recover::run(recover, output).await,
+        ClusterCommand::Revoke(revoke) => revoke::run(revoke, program, session, output).await,
+        ClusterCommand::Upgrade(upgrade) => upgrade::run(&upgrade, program, session, output).await,
+        ClusterCommand::Recover(_) => refuse("cluster recover"),
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use clap::{Arg, CommandFactory as _, ValueHint};
+use clap::{Arg, ValueHint};
 use clap_complete::env::Shells;
 use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompleteEnv, CompletionCandidate};
 use quorla_client::{
@@ -12,7 +12,7 @@ use quorla_client::{
 };
 use quorla_definitions::value::function_name;
 
-use crate::arguments::{Cli, Completion};
+use crate::arguments::{self, Completion};
 use crate::definition::trigger;
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -75,17 +75,13 @@ pub(crate) fn run(arguments: &Completion, output: &Output) -> Result<Exit, Fault
 
 /// Prints completions if the shell asked for them, and returns whether it did. Call it before any thread is started,
 /// because it changes the environment.
-pub(crate) fn completes() -> bool {
-    let completing = CompleteEnv::with_factory(command).var(VARIABLE);
+pub(crate) fn completes(tree: impl Fn() -> clap::Command) -> bool {
+    let completing = CompleteEnv::with_factory(|| informed(tree())).var(VARIABLE);
     // An error message in the middle of a command line would not help.
     completing.try_complete(std::env::args_os(), std::env::current_dir().ok().as_deref()).unwrap_or(true)
 }
 
 /// The command tree, with completions for its arguments.
-fn command() -> clap::Command {
-    informed(Cli::command())
-}
-
 fn informed(command: clap::Command) -> clap::Command {
     command.mut_args(inform).mut_subcommands(informed)
 }
@@ -180,7 +176,8 @@ async fn sets(client: Client) -> Result<Candidates, Error> {
 /// The paths in the set that the command line names before them.
 fn paths_in_set(typed: &std::ffi::OsStr) -> Candidates {
     let named = || {
-        let parsed = Cli::command().ignore_errors(true).try_get_matches_from(words()).ok()?;
+        let parsed =
+            arguments::tree(&clap::Command::default()).ignore_errors(true).try_get_matches_from(words()).ok()?;
         parsed.subcommand()?.1.subcommand()?.1.try_get_one::<String>("set").ok()?.cloned()
     };
     let Some(set) = named() else { return Vec::new() };

@@ -9,7 +9,7 @@ use crate::output::Output;
 const ANSWER_BYTES_MAX: u64 = 4_096;
 
 /// Whether the answer to this question is yes.
-pub(crate) fn confirm(output: &Output, question: &str) -> Result<bool, Fault> {
+pub fn confirm(output: &Output, question: &str) -> Result<bool, Fault> {
     output.say(format!("{question} [y/N]"));
     let mut answer = String::new();
     let mut line = std::io::stdin().lock().take(ANSWER_BYTES_MAX);

@@ -1,8 +1,5 @@
 //! `quorla console`: serves the console on a local port, and asks the cluster over the profile's own connection.
 
-#[cfg(feature = "server")]
-pub(crate) mod on_node;
-
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 

@@ -1,15 +1,6 @@
-//! `quorla dev`: runs a cluster on this machine in the foreground, until the command ends.
+//! What `quorla dev` has in both programs: its flags, its profile and its greeting.
 //!
-//! Its nodes are child processes. The program without the server runs a container instead, and in it the full `quorla dev`.
-
-#[cfg(not(feature = "server"))]
-mod container;
-#[cfg(feature = "server")]
-mod kept;
-#[cfg(feature = "server")]
-mod processes;
-#[cfg(feature = "server")]
-mod relay;
+//! The full program runs nodes as child processes. The one without the server runs a container, and in it the full `quorla dev`.
 
 use std::path::{Path, PathBuf};
 
@@ -23,18 +14,15 @@ use crate::login::write_private;
 use crate::number::{between, whole};
 use crate::output::Output;
 use crate::session::Session;
-#[cfg(not(feature = "server"))]
-use container as runner;
-#[cfg(feature = "server")]
-use processes as runner;
 
 /// Maximum number of nodes in a local cluster.
-pub(crate) const NODES_MAX: u8 = 7;
+pub const NODES_MAX: u8 = 7;
 /// With `--port`, the gateway of each node is this far above its port.
-const GATEWAY_OFFSET: u16 = 100;
+pub const GATEWAY_OFFSET: u16 = 100;
 /// In a container, standard output is only one line, which begins with this and ends with the administrator's token.
-const READY: &str = "ready ";
+pub const READY: &str = "ready ";
 
+/// The flags of `quorla dev`.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  quorla dev\n  quorla dev --nodes 3\n  quorla dev --port 8080 --data-dir ./cluster\n  \
@@ -44,33 +32,34 @@ const READY: &str = "ready ";
                         Ctrl-C stops the cluster. Kill a node by its process id to see the others continue; SIGUSR1 to \
                         this process restarts nodes that have ended."
 )]
-pub(crate) struct Dev {
+pub struct Dev<R: Args> {
     /// Number of nodes, 1 to 7 [default: 1]
     #[arg(long, value_parser = between(1, NODES_MAX))]
-    nodes: Option<u8>,
+    pub nodes: Option<u8>,
     /// Port of the first node, for HTTP and QUIC; further nodes get the next ones [default: any free ports]
     #[arg(long, value_parser = between(1, u16::MAX))]
-    port: Option<u16>,
+    pub port: Option<u16>,
     /// Store the cluster in this directory, or continue the one that is already there [default: a temporary directory]
     #[arg(long, value_name = "PATH")]
-    data_dir: Option<PathBuf>,
+    pub data_dir: Option<PathBuf>,
     /// Slots of each node (0: the nodes run no jobs); a job uses one by default
     #[arg(long, value_parser = whole::<u32>)]
-    slots: Option<u32>,
+    pub slots: Option<u32>,
     /// Number of voters of a new cluster: 1, 3 or 5 [default: as many as the nodes allow]
     #[arg(long, value_parser = voters)]
-    voters: Option<u8>,
+    pub voters: Option<u8>,
     /// Set a configuration key of every node: retention.jobs=1000; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
-    overrides: Vec<(String, String)>,
+    pub overrides: Vec<(String, String)>,
     /// Log level or filter of the nodes [default: info]
     #[arg(long, value_name = "FILTER")]
-    log_filter: Option<String>,
+    pub log_filter: Option<String>,
     /// Do not use the flags of earlier runs in this --data-dir; the jobs stay
     #[arg(long, requires = "data_dir")]
-    forget_settings: bool,
+    pub forget_settings: bool,
+    /// The flags that only one of the programs has.
     #[command(flatten)]
-    runner: runner::RunnerFlags,
+    pub runner: R,
 }
 
 /// Reads a number of voters: 1, 3 or 5.
@@ -86,18 +75,14 @@ pub(crate) fn voters(text: &str) -> Result<u8, String> {
 }
 
 /// Files through which others find the cluster: a profile for commands, and a token for HTTP clients. Removed on drop.
-struct Signposts {
+pub struct Signposts {
     profile: PathBuf,
-    token: PathBuf,
-}
-
-pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    refuse_other_profile(session)?;
-    runner::run(arguments, output).await
+    /// The file with the token.
+    pub token: PathBuf,
 }
 
 /// The profile always has the same name, so that it is clear which one to remove.
-fn refuse_other_profile(session: &Session) -> Result<(), Fault> {
+pub fn refuse_other_profile(session: &Session) -> Result<(), Fault> {
     match session.asked_for() {
         Some(name) if name != profile::DEV_PROFILE => {
             let message = format!("start a dev cluster: its profile is always {}, not {name}", profile::DEV_PROFILE);
@@ -108,7 +93,7 @@ fn refuse_other_profile(session: &Session) -> Result<(), Fault> {
 }
 
 /// A user can run only one dev cluster, because a second one would replace the profile of the first.
-fn refuse_second() -> Result<(), Fault> {
+pub fn refuse_second() -> Result<(), Fault> {
     match Profile::read(&profile::directory(), profile::DEV_PROFILE) {
         Err(_) => Ok(()),
         Ok(Profile { pid, .. }) => {
@@ -126,7 +111,7 @@ fn refuse_second() -> Result<(), Fault> {
 
 impl Signposts {
     /// Writes the profile, and makes it the default.
-    fn of_profile(written: &Profile) -> Result<Self, Fault> {
+    pub fn of_profile(written: &Profile) -> Result<Self, Fault> {
         let directory = profile::directory();
         let path = written.write(&directory, profile::DEV_PROFILE).map_err(quorla_client::Error::from)?;
         let signposts = Self { token: path.with_extension("token"), profile: path };
@@ -137,24 +122,27 @@ impl Signposts {
     }
 
     /// An administrator's token grants nothing new: the user who can read the file can also read the profile.
-    fn write_token(&self, token: &Token) -> Result<(), Fault> {
+    pub fn write_token(&self, token: &Token) -> Result<(), Fault> {
         write_private(&self.token, &token.to_string())
             .map_err(|error| Fault::other(format!("write {}", self.token.display()), error))
     }
 }
 
 /// What a cluster tells its user once it runs.
-struct Greeting<'a> {
-    http: &'a str,
-    gateway: &'a str,
+pub struct Greeting<'a> {
+    /// The URL of the HTTP API and the console.
+    pub http: &'a str,
+    /// The URL of the gateway.
+    pub gateway: &'a str,
     /// A directory or a container.
-    place: String,
+    pub place: String,
     /// A command to try.
-    suggestion: &'a str,
+    pub suggestion: &'a str,
 }
 
 impl Greeting<'_> {
-    fn print(&self, token: &Token, token_file: &Path, output: &Output) -> Result<(), Fault> {
+    /// Prints it on stdout.
+    pub fn print(&self, token: &Token, token_file: &Path, output: &Output) -> Result<(), Fault> {
         let Self { http, gateway, place, suggestion } = self;
         output.line(format_args!(
             "Quorla runs at {http} in {place}\n\nOpen the console:\n  {}\n\nTry, in another terminal:\n  quorla job run -- echo hi\n  \

@@ -3,33 +3,24 @@
 mod archive;
 mod cluster;
 mod encryption;
-#[cfg(feature = "server")]
-mod environment;
 mod files;
 mod finding;
 mod ledger;
-#[cfg(feature = "server")]
-mod machine;
-#[cfg(feature = "server")]
-mod node;
 mod pools;
 mod services;
 mod teams;
-#[cfg(not(feature = "server"))]
-mod without_server;
 mod zones;
 
 use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::Program;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, json};
 use crate::session::Session;
-use finding::{Finding, State};
-#[cfg(not(feature = "server"))]
-use without_server::{environment, machine, node};
+pub use finding::{Finding, State};
 
 pub(crate) const EXAMPLES: &str = "Examples:\n  quorla doctor\n  quorla doctor --config /etc/quorla/cluster.toml\n\n\
     Checks this machine, the cluster of the profile, and with --config the node on this machine: the free space and \
@@ -37,9 +28,10 @@ pub(crate) const EXAMPLES: &str = "Examples:\n  quorla doctor\n  quorla doctor -
     every machine. The exit code is 1 if there is a problem; warnings alone leave it at 0.";
 
 /// Name of the check that finds the data directory of another node.
-const MIXED_UP: &str = "owner of data";
+pub const MIXED_UP: &str = "owner of data";
 /// What to do about it. No data is lost.
-const PUT_BACK: &str = "put each node's own data directory back in its place, then start the nodes: nothing is lost";
+pub const PUT_BACK: &str =
+    "put each node's own data directory back in its place, then start the nodes: nothing is lost";
 
 #[derive(Debug, Args)]
 pub(crate) struct Doctor {
@@ -51,14 +43,14 @@ pub(crate) struct Doctor {
     offline: bool,
 }
 
-pub(crate) async fn run(arguments: Doctor, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let mut found = machine::findings();
-    let look = move || match arguments.config {
-        Some(file) => node::findings(&file),
-        None => environment::of_shell(None),
-    };
-    let looked = tokio::task::spawn_blocking(look).await;
-    found.extend(looked.map_err(|error| Fault::other("look at the node", error))?);
+pub(crate) async fn run(
+    arguments: Doctor,
+    program: &'static dyn Program,
+    session: &Session,
+    output: &Output,
+) -> Result<Exit, Fault> {
+    let looked = tokio::task::spawn_blocking(move || program.check_machine(arguments.config.as_deref())).await;
+    let mut found = looked.map_err(|error| Fault::other("look at the node", error))?;
     if !arguments.offline {
         found.extend(of_cluster(session).await);
     }

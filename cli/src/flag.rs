@@ -50,7 +50,7 @@ pub(crate) fn variable(text: &str) -> Result<(String, String), String> {
 }
 
 /// Reads a key of a node's configuration with its value, `KEY=VALUE`.
-pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
+pub fn assignment(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("write it as key=value, for example retention.jobs=1000")?;
     Ok((key.to_owned(), value.to_owned()))
 }

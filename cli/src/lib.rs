@@ -1,136 +1,114 @@
-//! The command line of Quorla: sends requests and displays the results.
+//! The commands of Quorla that need no server: they send requests and display the results. It also compiles for macOS.
 //!
 //! ```text
 //! arguments  the command tree          exit, fault  how a command ends
 //! output     table, plain, json, ...   session      profile, client, `last`
-//! job, array, file, definition, schedule, worker, event, queue, node, cluster, token, profile, backup, config    one module per noun
+//! job, array, file, definition, schedule, worker, event, queue, node, cluster, token, profile    one module per noun
 //! apply      finds definition files, and sends what `quorla-definitions` reads from them
 //! terminal   sessions: attaches to them, replays and lists them
 //! top        the cluster on one screen
-//! local      clusters of real processes on this machine: `dev`, `drill`, `demo`, `bench` and the tests use it
+//! program    what each program adds: `quorla` in `cli/server/`, and `quorla-remote` in `cli/remote/`
 //! ```
 //!
-//! This source is compiled twice: with the feature `server` as `quorla`, and without it as `quorla-remote`, which also runs on
-//! macOS. The feature selects whole modules, and `without_server.rs` has the replacements for those that are left out.
+//! The public modules are those that the programs use for their own commands.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
-// `--all-targets` would also compile the unit tests without the server, which they need.
-#![cfg(any(feature = "server", not(test)))]
 
 mod agent;
 mod apply;
-mod arguments;
+pub mod arguments;
 mod array;
 mod audit;
-#[cfg(feature = "server")]
-mod backup;
-#[cfg(feature = "server")]
-mod bench;
 mod budget;
-mod carried;
+pub mod carried;
 mod cluster;
 mod completion;
-#[cfg(feature = "server")]
-mod config;
-#[cfg(feature = "server")]
-mod configured;
-mod confirm;
+pub mod confirm;
 mod console;
 mod cost;
 mod definition;
-#[cfg(feature = "server")]
-mod demo;
-mod dev;
-mod doctor;
-#[cfg(feature = "server")]
-mod drill;
+pub mod dev;
+pub mod doctor;
 mod dry_run;
 mod erasure;
 mod event;
-mod exit;
-mod fault;
-#[cfg(feature = "server")]
-mod figures;
+pub mod exit;
+pub mod fault;
 mod file;
-mod flag;
+pub mod flag;
 mod function;
 mod image;
 mod init;
 mod job;
-#[cfg(feature = "server")]
-mod latencies;
-#[cfg(feature = "server")]
-pub mod local;
-mod login;
+pub mod login;
 mod mcp;
 mod meant;
 mod model;
 mod node;
-mod number;
-mod output;
+pub mod number;
+pub mod output;
 mod profile;
+mod program;
 mod queue;
-#[cfg(feature = "server")]
-mod results;
 mod schedule;
 mod secret;
 mod service;
-mod session;
+pub mod session;
 mod stall;
-mod starting;
-mod stop;
+pub mod starting;
+pub mod stop;
 mod team;
-#[cfg(feature = "server")]
-mod temporary_cluster;
 mod terminal;
-mod token;
+pub mod token;
 mod top;
 mod version;
 mod watch;
-#[cfg(not(feature = "server"))]
 mod without_server;
 mod worker;
 
 use std::process::ExitCode;
 
+use clap::FromArgMatches as _;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-pub use exit::Exit;
-pub use fault::Fault;
+pub use program::Program;
 
 use arguments::{Cli, Command};
-use node::NodeCommand;
+use exit::Exit;
+use fault::Fault;
 use output::Output;
 use session::Session;
-#[cfg(not(feature = "server"))]
-use without_server::{backup, bench, config, demo, drill};
+use without_server::refuse;
 
-/// Runs the command line of this process.
-pub fn main() -> ExitCode {
-    // This must come before anything that starts a thread: a node starts this program again as its warden, and in sandboxes.
-    if let Some(exit) = node::child::run() {
-        return exit;
-    }
-    if completion::completes() {
+/// Runs the command line of this process. Call it before any thread is started.
+pub fn main(program: &'static dyn Program) -> ExitCode {
+    let added = program.commands();
+    let tree = || arguments::tree(&added);
+    if completion::completes(tree) {
         return Exit::OK.into();
     }
-    let cli = match Cli::read(std::env::args_os()) {
-        Ok(cli) => cli,
+    let read = arguments::read(tree, std::env::args_os()).and_then(|matches| {
+        let cli = Cli::from_arg_matches(&matches)?;
+        let command =
+            if program::is_among(&added, &matches) { None } else { Some(Command::from_arg_matches(&matches)?) };
+        Ok((cli, command, matches))
+    });
+    let (cli, command, matches) = match read {
+        Ok(read) => read,
         Err(error) => {
-            return usage(error, std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned()));
+            let arguments = std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned());
+            return usage(error, &tree(), arguments);
         }
     };
     let output = Output::new(cli.output);
-    match run(cli, &output) {
-        Ok(exit) => exit.into(),
-        Err(fault) => {
-            output.fault(&fault);
-            fault.exit.into()
-        }
-    }
+    let session = Session::new(cli.profile, cli.timeout).in_team(cli.team);
+    output.end(match command {
+        Some(command) => run(command, program, &session, &output),
+        None => program.run(&matches, &session, &output),
+    })
 }
 
 /// Prints the message of clap. Help and version are no errors.
-fn usage(mut error: clap::Error, arguments: impl Iterator<Item = String>) -> ExitCode {
+fn usage(mut error: clap::Error, tree: &clap::Command, arguments: impl Iterator<Item = String>) -> ExitCode {
     let words = noun_and_verb(arguments);
     if error.kind() == ErrorKind::UnknownArgument && words.get(1).is_some_and(|verb| verb == "retry") {
         let repeats = "a retry repeats the job as it was; to change its options, submit a new job";
@@ -143,13 +121,14 @@ fn usage(mut error: clap::Error, arguments: impl Iterator<Item = String>) -> Exi
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     if error.kind() == ErrorKind::UnknownArgument
-        && let Some(flag) = error.get(ContextKind::InvalidArg).and_then(|typed| meant::flag(&words, &typed.to_string()))
+        && let Some(flag) =
+            error.get(ContextKind::InvalidArg).and_then(|typed| meant::flag(tree, &words, &typed.to_string()))
     {
         error.insert(ContextKind::SuggestedArg, ContextValue::String(format!("--{flag}")));
         error.remove(ContextKind::Usage);
     }
     if error.kind() == ErrorKind::InvalidSubcommand
-        && let Some(whole) = meant::meant(&words)
+        && let Some(whole) = meant::meant(tree, &words)
     {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![whole.into()]));
     }
@@ -182,59 +161,56 @@ fn noun_and_verb(mut arguments: impl Iterator<Item = String>) -> Vec<String> {
     words
 }
 
-fn run(cli: Cli, output: &Output) -> Result<Exit, Fault> {
-    let Cli { profile, team, timeout, command, .. } = cli;
-    let session = Session::new(profile, timeout).in_team(team);
+fn run(command: Command, program: &'static dyn Program, session: &Session, output: &Output) -> Result<Exit, Fault> {
     match command {
         Command::Completion(shell) => completion::run(&shell, output),
         Command::Init(arguments) => init::run(&arguments, output),
-        Command::Version => version::run(output),
-        Command::Config(command) => config::run(&command, output),
-        Command::Job(command) => on_runtime(session.settling(job::run(*command, &session, output))),
-        Command::Call(call) => on_runtime(session.settling(job::call::run(*call, &session, output))),
+        Command::Version => version::run(program, output),
+        Command::Job(command) => on_runtime(session.settling(job::run(*command, session, output))),
+        Command::Call(call) => on_runtime(session.settling(job::call::run(*call, session, output))),
         Command::Step(step) => on_runtime(job::step::run(*step, output)),
         Command::Ask(ask) => on_runtime(job::question::ask(ask, output)),
         Command::Spend(spend) => on_runtime(cost::spend(spend)),
-        Command::Cost(costs) => on_runtime(session.settling(cost::run(costs, &session, output))),
-        Command::Budget(command) => on_runtime(session.settling(budget::run(command, &session, output))),
-        Command::Agent(command) => on_runtime(session.settling(agent::run(command, &session, output))),
-        Command::Worker(command) => on_runtime(session.settling(worker::run(&command, &session, output))),
-        Command::Service(command) => on_runtime(session.settling(service::run(command, &session, output))),
-        Command::Model(command) => on_runtime(session.settling(model::run(command, &session, output))),
-        Command::Function(command) => on_runtime(session.settling(function::run(command, &session, output))),
-        Command::Session(command) => on_runtime(session.settling(terminal::list::run(&command, &session, output))),
-        Command::Event(command) => on_runtime(session.settling(event::run(command, &session, output))),
-        Command::Apply(apply) => on_runtime(session.settling(apply::run(apply, &session, output))),
-        Command::Definition(command) => on_runtime(session.settling(definition::run(command, &session, output))),
-        Command::Schedule(command) => on_runtime(session.settling(schedule::run(command, &session, output))),
-        Command::File(command) => on_runtime(session.settling(file::run(command, &session, output))),
-        Command::Image(command) => on_runtime(session.settling(image::run(command, &session, output))),
-        Command::Top => on_runtime(session.settling(top::run(&session, output))),
-        Command::Console(arguments) => on_runtime(session.settling(console::run(&arguments, &session, output))),
-        Command::Mcp(arguments) => on_runtime(session.settling(mcp::run(&arguments, &session))),
-        Command::Profile(command) => profile::run(command, &session, output),
-        Command::Array(command) => on_runtime(session.settling(array::run(command, &session, output))),
-        Command::Node(NodeCommand::Start(start)) => start.run(),
-        Command::Node(command) => on_runtime(session.settling(node::run(command, &session, output))),
-        Command::Queue(command) => on_runtime(session.settling(queue::run(command, &session, output))),
-        Command::Cluster(command) => on_runtime(session.settling(cluster::run(command, &session, output))),
-        Command::Secret(command) => on_runtime(session.settling(secret::run(command, &session, output))),
-        Command::Token(command) => on_runtime(session.settling(token::run(command, &session, output))),
-        Command::Team(command) => on_runtime(session.settling(team::run(command, &session, output))),
-        Command::Forget(forget) => on_runtime(session.settling(erasure::forget(forget, &session, output))),
-        Command::Audit(command) => on_runtime(session.settling(audit::run(command, &session, output))),
-        Command::Login(login) => on_runtime(login::run(login, &session, output)),
-        Command::Backup(command) => on_runtime(session.settling(backup::run(command, &session, output))),
-        Command::Doctor(doctor) => on_runtime(session.settling(doctor::run(doctor, &session, output))),
-        Command::Dev(dev) => on_runtime(dev::run(&dev, &session, output)),
-        Command::Drill(command) => on_runtime(drill::run(&command, &session, output)),
-        Command::Demo(demo) => on_runtime(demo::run(&demo, output)),
-        Command::Bench(command) => on_runtime(bench::run(&command, output)),
+        Command::Cost(costs) => on_runtime(session.settling(cost::run(costs, session, output))),
+        Command::Budget(command) => on_runtime(session.settling(budget::run(command, session, output))),
+        Command::Agent(command) => on_runtime(session.settling(agent::run(command, session, output))),
+        Command::Worker(command) => on_runtime(session.settling(worker::run(&command, session, output))),
+        Command::Service(command) => on_runtime(session.settling(service::run(command, session, output))),
+        Command::Model(command) => on_runtime(session.settling(model::run(command, session, output))),
+        Command::Function(command) => on_runtime(session.settling(function::run(command, session, output))),
+        Command::Session(command) => on_runtime(session.settling(terminal::list::run(&command, session, output))),
+        Command::Event(command) => on_runtime(session.settling(event::run(command, session, output))),
+        Command::Apply(apply) => on_runtime(session.settling(apply::run(apply, session, output))),
+        Command::Definition(command) => on_runtime(session.settling(definition::run(command, session, output))),
+        Command::Schedule(command) => on_runtime(session.settling(schedule::run(command, session, output))),
+        Command::File(command) => on_runtime(session.settling(file::run(command, session, output))),
+        Command::Image(command) => on_runtime(session.settling(image::run(command, session, output))),
+        Command::Top => on_runtime(session.settling(top::run(session, output))),
+        Command::Console(arguments) => on_runtime(session.settling(console::run(&arguments, session, output))),
+        Command::Mcp(arguments) => on_runtime(session.settling(mcp::run(&arguments, session))),
+        Command::Profile(command) => profile::run(command, session, output),
+        Command::Array(command) => on_runtime(session.settling(array::run(command, session, output))),
+        Command::Node(command) => on_runtime(session.settling(node::run(command, session, output))),
+        Command::Queue(command) => on_runtime(session.settling(queue::run(command, session, output))),
+        Command::Cluster(command) => on_runtime(session.settling(cluster::run(command, program, session, output))),
+        Command::Secret(command) => on_runtime(session.settling(secret::run(command, session, output))),
+        Command::Token(command) => on_runtime(session.settling(token::run(command, session, output))),
+        Command::Team(command) => on_runtime(session.settling(team::run(command, session, output))),
+        Command::Forget(forget) => on_runtime(session.settling(erasure::forget(forget, session, output))),
+        Command::Audit(command) => on_runtime(session.settling(audit::run(command, session, output))),
+        Command::Login(login) => on_runtime(login::run(login, session, output)),
+        Command::Doctor(doctor) => on_runtime(session.settling(doctor::run(doctor, program, session, output))),
+        Command::Backup(_) => refuse("backup"),
+        Command::Bench(_) => refuse("bench"),
+        Command::Config(_) => refuse("config"),
+        Command::Demo(_) => refuse("demo"),
+        Command::Dev(_) => refuse("dev"),
+        Command::Drill(_) => refuse("drill"),
     }
 }
 
 /// Runs on one thread: that starts faster, and child processes need a parent thread that does not end before them.
-fn on_runtime(work: impl Future<Output = Result<Exit, Fault>>) -> Result<Exit, Fault> {
+pub fn on_runtime(work: impl Future<Output = Result<Exit, Fault>>) -> Result<Exit, Fault> {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     let runtime = builder.enable_all().build().map_err(|error| Fault::other("start the runtime", error))?;
     let result = runtime.block_on(work);

@@ -125,7 +125,7 @@ pub(crate) fn roots_of(directory: &Path, name: &str) -> PathBuf {
 }
 
 /// Writes a file that only this user can read.
-pub(crate) fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
+pub fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
     let mut options = std::fs::OpenOptions::new();
     options.write(true).create(true).truncate(true).mode(0o600).open(path)?.write_all(text.as_bytes())
 }

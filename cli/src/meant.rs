@@ -1,9 +1,7 @@
 //! Suggests a command if the user typed an unknown one: a verb without its noun, a plural, or a word that other
 //! programs use.
 
-use clap::{Command, CommandFactory as _};
-
-use crate::arguments::Cli;
+use clap::Command;
 
 /// Words that other programs use for lists and status.
 const ELSEWHERE: [(&str, &str); 3] = [("status", "cluster status"), ("ps", "job list"), ("events", "event tail")];
@@ -22,17 +20,16 @@ const FLAGS: [(&str, &[&str]); 6] = [
 const OUTPUT_OF_ARRAY: ([&str; 2], &str) = (["array", "logs"], "job logs ARRAY/INDEX");
 
 /// The suggested command. `words` are the first words that were typed, without flags.
-pub(crate) fn meant(words: &[String]) -> Option<String> {
+pub(crate) fn meant(tree: &Command, words: &[String]) -> Option<String> {
     let word = words.first()?.as_str();
-    let tree = Cli::command();
     let (typed, command) = OUTPUT_OF_ARRAY;
     let output = (words == typed).then(|| command.to_owned());
     let elsewhere = || ELSEWHERE.iter().find(|(known, _)| *known == word).map(|(_, command)| (*command).to_owned());
-    let of_job = || verb(&tree, "job", word).map(|verb| format!("job {verb}"));
+    let of_job = || verb(tree, "job", word).map(|verb| format!("job {verb}"));
     let of_session =
-        || verb(&tree, "job", words.get(1).filter(|_| word == "session")?).map(|verb| format!("job {verb}"));
+        || verb(tree, "job", words.get(1).filter(|_| word == "session")?).map(|verb| format!("job {verb}"));
     let plural =
-        || word.strip_suffix('s').filter(|noun| verb(&tree, noun, "list").is_some()).map(|noun| format!("{noun} list"));
+        || word.strip_suffix('s').filter(|noun| verb(tree, noun, "list").is_some()).map(|noun| format!("{noun} list"));
     output
         .or_else(elsewhere)
         .or_else(of_job)
@@ -42,10 +39,9 @@ pub(crate) fn meant(words: &[String]) -> Option<String> {
 }
 
 /// The flag of this command that does what the typed one does in other programs.
-pub(crate) fn flag(words: &[String], typed: &str) -> Option<&'static str> {
+pub(crate) fn flag(tree: &Command, words: &[String], typed: &str) -> Option<&'static str> {
     let (ours, _) = FLAGS.iter().find(|(_, others)| others.contains(&typed.trim_start_matches('-')))?;
-    let tree = Cli::command();
-    let command = words.iter().fold(&tree, |command, word| command.find_subcommand(word).unwrap_or(command));
+    let command = words.iter().fold(tree, |command, word| command.find_subcommand(word).unwrap_or(command));
     command.get_arguments().any(|argument| argument.get_long() == Some(*ours)).then_some(*ours)
 }
 
@@ -56,17 +52,19 @@ fn verb<'t>(tree: &'t Command, noun: &str, verb: &str) -> Option<&'t str> {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
+    use super::{Command, ELSEWHERE};
 
-    use super::{Cli, ELSEWHERE};
+    fn tree() -> Command {
+        crate::arguments::tree(&Command::default())
+    }
 
     fn meant(typed: &str) -> Option<String> {
-        super::meant(&typed.split(' ').map(str::to_owned).collect::<Vec<_>>())
+        super::meant(&tree(), &typed.split(' ').map(str::to_owned).collect::<Vec<_>>())
     }
 
     #[test]
     fn flags_of_other_programs_lead_to_ours_where_it_exists() {
-        let flag = |noun: &str, verb: &str| super::flag(&[noun.to_owned(), verb.to_owned()], "--retries");
+        let flag = |noun: &str, verb: &str| super::flag(&tree(), &[noun.to_owned(), verb.to_owned()], "--retries");
         assert_eq!(
             [flag("job", "run"), flag("call", "resize"), flag("job", "list")],
             [Some("attempts"), Some("attempts"), None]
@@ -89,7 +87,7 @@ mod tests {
         assert_eq!((meant("frobnicate"), meant("job")), (None, None));
         for (word, command) in ELSEWHERE {
             let (noun, verb) = command.split_once(' ').unwrap();
-            assert!(super::verb(&Cli::command(), noun, verb).is_some(), "{word}: {command}");
+            assert!(super::verb(&tree(), noun, verb).is_some(), "{word}: {command}");
         }
     }
 }

@@ -7,7 +7,7 @@ use std::fmt::Display;
 use clap::{Arg, Command};
 
 /// Accepts a number from `min` to `max`, both included.
-pub(crate) fn between<T>(min: T, max: T) -> impl Fn(&str) -> Result<T, String> + Clone
+pub fn between<T>(min: T, max: T) -> impl Fn(&str) -> Result<T, String> + Clone
 where
     T: Copy + Display + PartialOrd + TryFrom<i128>,
 {
@@ -20,7 +20,7 @@ where
 }
 
 /// Accepts a number of 0 or more that fits `T`. The cluster checks any further limits.
-pub(crate) fn whole<T: TryFrom<u128>>(text: &str) -> Result<T, &'static str> {
+pub fn whole<T: TryFrom<u128>>(text: &str) -> Result<T, &'static str> {
     let number = text.parse::<u128>().map_err(|_| "write a whole number without a sign, such as 3")?;
     T::try_from(number).map_err(|_| "the number is too large")
 }

@@ -8,14 +8,16 @@ mod time;
 mod yaml;
 
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::ValueEnum;
 use quorla_client::plain::harmless;
 use serde_json::Value;
 
-pub(crate) use table::Table;
-pub(crate) use time::{ago, date, date_in_utc, date_with_ms, moment_ms, span};
+pub use table::Table;
+pub use time::{ago, date, span};
+pub(crate) use time::{date_in_utc, date_with_ms, moment_ms};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -25,7 +27,7 @@ static IS_LINE_OPEN: AtomicBool = AtomicBool::new(false);
 
 /// The format of the data on stdout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Form {
+pub enum Form {
     /// A table on a terminal, tab-separated text when piped. The default.
     Table,
     /// One JSON document.
@@ -41,15 +43,18 @@ pub(crate) enum Form {
 }
 
 /// A result in all formats.
-pub(crate) struct Document {
-    pub(crate) json: Value,
-    pub(crate) table: Table,
-    pub(crate) ids: Vec<String>,
+pub struct Document {
+    /// For the formats JSON, JSON lines and YAML.
+    pub json: Value,
+    /// For the formats table and CSV.
+    pub table: Table,
+    /// For the format id.
+    pub ids: Vec<String>,
 }
 
 /// How to print results.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Output {
+pub struct Output {
     form: Form,
     /// Whether the user selected the format.
     is_chosen: bool,
@@ -73,7 +78,8 @@ impl Document {
 }
 
 impl Output {
-    pub(crate) fn new(form: Option<Form>) -> Self {
+    /// The output in the selected format, or else as a table.
+    pub fn new(form: Option<Form>) -> Self {
         let on_terminal = std::io::stdout().is_terminal();
         let unwanted = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         Self {
@@ -86,7 +92,7 @@ impl Output {
     }
 
     /// Whether a program reads stdout, so that it must contain only data.
-    pub(crate) fn is_structured(&self) -> bool {
+    pub fn is_structured(&self) -> bool {
         self.form != Form::Table
     }
 
@@ -96,7 +102,7 @@ impl Output {
     }
 
     /// Whether stdout is a terminal and the user selected no other format.
-    pub(crate) fn on_screen(&self) -> bool {
+    pub fn on_screen(&self) -> bool {
         self.on_terminal && !self.is_structured()
     }
 
@@ -121,7 +127,7 @@ impl Output {
     }
 
     /// Whether the format is JSON or JSON lines.
-    pub(crate) fn is_json(&self) -> bool {
+    pub fn is_json(&self) -> bool {
         matches!(self.form, Form::Json | Form::Jsonl)
     }
 
@@ -155,11 +161,12 @@ impl Output {
     }
 
     /// Whether to draw progress bars.
-    pub(crate) fn draws_progress(&self) -> bool {
+    pub fn draws_progress(&self) -> bool {
         std::io::stderr().is_terminal()
     }
 
-    pub(crate) fn document(&self, document: &Document) -> Result<(), Fault> {
+    /// Prints a result on stdout.
+    pub fn document(&self, document: &Document) -> Result<(), Fault> {
         let text = match self.form {
             Form::Table => document.table.render(self.on_terminal, self.colours),
             Form::Json => format!("{:#}\n", document.json),
@@ -200,7 +207,7 @@ impl Output {
     }
 
     /// Prints a line on stdout.
-    pub(crate) fn line(&self, text: impl std::fmt::Display) -> Result<(), Fault> {
+    pub fn line(&self, text: impl std::fmt::Display) -> Result<(), Fault> {
         self.raw(format!("{text}\n").as_bytes())
     }
 
@@ -213,12 +220,18 @@ impl Output {
     }
 
     /// Prints a message for people on stderr, without control characters. On a terminal, it begins a line of its own.
-    pub(crate) fn say(&self, text: impl std::fmt::Display) {
+    pub fn say(&self, text: impl std::fmt::Display) {
         let start = if IS_LINE_OPEN.load(Ordering::Relaxed) && self.draws_progress() { "\n" } else { "" };
         self.raw_stderr(format!("{start}{}\n", harmless(&text.to_string())).as_bytes());
     }
 
-    pub(crate) fn fault(&self, fault: &Fault) {
+    /// The exit code of a command that has ended. Prints its error, if it has one.
+    pub fn end(&self, result: Result<Exit, Fault>) -> ExitCode {
+        result.inspect_err(|fault| self.fault(fault)).unwrap_or_else(|fault| fault.exit).into()
+    }
+
+    /// Prints an error on stderr.
+    pub fn fault(&self, fault: &Fault) {
         if fault.silent {
             return;
         }
@@ -233,12 +246,12 @@ impl Output {
 }
 
 /// Prints the document, and returns this exit code without a message.
-pub(crate) fn printed(output: &Output, document: &Document, exit: Exit) -> Result<Exit, Fault> {
+pub fn printed(output: &Output, document: &Document, exit: Exit) -> Result<Exit, Fault> {
     output.document(document).map(|()| exit)
 }
 
 /// Converts a view to JSON.
-pub(crate) fn json(view: &impl serde::Serialize) -> Value {
+pub fn json(view: &impl serde::Serialize) -> Value {
     serde_json::to_value(view).expect("views hold only text, numbers, lists and maps with text keys")
 }
 

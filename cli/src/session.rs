@@ -26,7 +26,7 @@ const CONNECT_TO_WAIT_MS: u64 = 3_000;
 
 /// Selects the cluster for a command.
 #[derive(Clone, Debug)]
-pub(crate) struct Session {
+pub struct Session {
     name: Option<String>,
     team: Option<String>,
     timeout_ms: Option<u64>,
@@ -43,8 +43,9 @@ struct ProfileClient {
 }
 
 /// A session with its client.
-pub(crate) struct Connected {
-    pub(crate) client: Client,
+pub struct Connected {
+    /// The client, which has reached a node.
+    pub client: Client,
     /// The name of the profile.
     pub(crate) profile: String,
     /// Whether `quorla dev` runs the cluster. A login at another cluster can also have the name `dev`.
@@ -53,7 +54,8 @@ pub(crate) struct Connected {
 }
 
 impl Session {
-    pub(crate) fn new(name: Option<String>, timeout_ms: Option<u64>) -> Self {
+    /// A session with the profile of this name, or else with the default one. It does not connect yet.
+    pub fn new(name: Option<String>, timeout_ms: Option<u64>) -> Self {
         Self { name, team: None, timeout_ms, entered: Arc::default() }
     }
 
@@ -68,7 +70,7 @@ impl Session {
     }
 
     /// Runs a command, and then gives its client a moment to store a renewed certificate.
-    pub(crate) async fn settling<T>(&self, command: impl Future<Output = T>) -> T {
+    pub async fn settling<T>(&self, command: impl Future<Output = T>) -> T {
         let done = command.await;
         self.keep_addresses();
         let entered = std::mem::take(&mut *self.entered());
@@ -96,13 +98,13 @@ impl Session {
     }
 
     /// The profile that this session uses, and its name.
-    pub(crate) fn profile(&self) -> Result<(String, Profile), Fault> {
+    pub fn profile(&self) -> Result<(String, Profile), Fault> {
         Profile::find(self.name.as_deref()).map_err(|error| Error::from(error).into())
     }
 
     /// The same for commands that need a running cluster. If `quorla dev` is just starting one that will be used, waits
     /// for it.
-    pub(crate) async fn awaited_profile(&self) -> Result<(String, Profile), Fault> {
+    pub async fn awaited_profile(&self) -> Result<(String, Profile), Fault> {
         match self.name.as_deref() {
             None | Some(profile::DEV_PROFILE) => {
                 let goes_before_dev = |(name, _): &(String, Profile)| {
@@ -115,7 +117,7 @@ impl Session {
     }
 
     /// Connects for short requests. `--timeout` limits how long each is retried.
-    pub(crate) async fn connect(&self) -> Result<Connected, Fault> {
+    pub async fn connect(&self) -> Result<Connected, Fault> {
         let found = self.awaited_profile().await?;
         let options = self.hurried(options_of(&found.1));
         self.connect_by(found, options, self.timeout_ms, Stalls::of_terminal()).await

@@ -19,10 +19,11 @@ const BEGINS_WITHIN: Duration = Duration::from_millis(250);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Held while a dev cluster starts. Only one can start at a time.
-pub(crate) struct Starting(File);
+pub struct Starting(File);
 
 impl Starting {
-    pub(crate) fn begin() -> Result<Self, Fault> {
+    /// Takes the lock.
+    pub fn begin() -> Result<Self, Fault> {
         let directory = state_directory();
         create_dir_all(&directory).map_err(|error| {
             let hint = match error.kind() {
@@ -42,7 +43,7 @@ impl Starting {
     }
 
     /// Releases the lock: commands can find the cluster now.
-    pub(crate) fn done(self) {
+    pub fn done(self) {
         drop(self.0);
     }
 }

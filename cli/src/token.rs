@@ -199,22 +199,24 @@ async fn tell_leftovers(client: &Client, revoked: &TokenView, output: &Output) {
 }
 
 /// The default settings of a token with this role.
-pub(crate) const fn terms_of(role: TokenRole, life_ms: Option<u64>) -> TokenTerms {
+pub const fn terms_of(role: TokenRole, life_ms: Option<u64>) -> TokenTerms {
     TokenTerms { name: None, role, life_ms, replaces: false }
 }
 
 /// A new token.
-pub(crate) struct TokenToPrint {
-    pub(crate) token: Token,
-    pub(crate) view: TokenView,
+pub struct TokenToPrint {
+    /// The token, with its secret.
+    pub token: Token,
+    /// Its name, role and expiry.
+    pub view: TokenView,
     /// The id of the cluster that it gives access to.
-    pub(crate) cluster: String,
+    pub cluster: String,
     /// The profile that the command used.
-    pub(crate) profile: Option<String>,
+    pub profile: Option<String>,
 }
 
 /// Prints only the token on stdout, so that scripts can store it. Explanations go to stderr.
-pub(crate) fn print(made: &TokenToPrint, next: &str, output: &Output) -> Result<Exit, Fault> {
+pub fn print(made: &TokenToPrint, next: &str, output: &Output) -> Result<Exit, Fault> {
     let TokenToPrint { token, view, cluster, profile } = made;
     let text = token.to_string();
     if output.is_structured() {

@@ -119,9 +119,8 @@ async fn a_call_that_a_dead_node_has_for_a_living_worker_does_not_wait_for_its_l
 
 #[tokio::test]
 async fn calls_have_one_result_each_though_a_worker_and_the_leader_die() {
-    let drill =
-        ["drill", "workers", "--jobs", "1000", "--set", "lease.ttl=3s", "--set", "lease.skew=500ms", "-o", "json"];
-    let output = Shell::of_nobody().run(&drill).output().await.unwrap();
+    let drill = ["workers", "--jobs", "1000", "--set", "lease.ttl=3s", "--set", "lease.skew=500ms", "-o", "json"];
+    let output = Shell::of_nobody().with_bench().run(&drill).output().await.unwrap();
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(0), "{said}{}", String::from_utf8_lossy(&output.stdout));
     let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();

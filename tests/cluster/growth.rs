@@ -1,4 +1,4 @@
-//! `quorla bench growth` with few jobs. Its rates depend on the machine, so only their relations are checked.
+//! `quorla-bench growth` with few jobs. Its rates depend on the machine, so only their relations are checked.
 
 use std::collections::BTreeSet;
 
@@ -11,9 +11,9 @@ use serde_json::Value;
 /// Only `make test-long` runs it (`.config/nextest.toml`).
 #[tokio::test]
 async fn each_ledger_is_compared_with_a_new_cluster_that_is_removed_too() {
-    let shell = Shell::of_nobody();
+    let shell = Shell::of_nobody().with_bench();
     let temporary = tempfile::tempdir().unwrap();
-    let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000", "-o", "json"]);
+    let mut command = shell.run(&["growth", "--nodes", "1", "--jobs", "10000", "-o", "json"]);
 
     let output = command.env("TMPDIR", temporary.path()).output().await.unwrap();
 
@@ -31,9 +31,9 @@ async fn each_ledger_is_compared_with_a_new_cluster_that_is_removed_too() {
 
 #[tokio::test]
 async fn the_new_cluster_is_frozen_too_while_the_other_one_is_measured() {
-    let shell = Shell::of_nobody();
+    let shell = Shell::of_nobody().with_bench();
     let temporary = tempfile::tempdir().unwrap();
-    let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000"]);
+    let mut command = shell.run(&["growth", "--nodes", "1", "--jobs", "10000"]);
     let mut command = command.env("TMPDIR", temporary.path()).spawn().unwrap();
     let variable = [format!("TMPDIR={}", temporary.path().display())];
     let mut frozen = BTreeSet::new();
@@ -51,9 +51,9 @@ async fn the_new_cluster_is_frozen_too_while_the_other_one_is_measured() {
 
 #[tokio::test]
 async fn settings_reach_the_nodes() {
-    let shell = Shell::of_nobody();
+    let shell = Shell::of_nobody().with_bench();
     let temporary = tempfile::tempdir().unwrap();
-    let mut command = shell.run(&["bench", "growth", "--nodes", "1", "--jobs", "10000", "--set", "lease.ttl=3s"]);
+    let mut command = shell.run(&["growth", "--nodes", "1", "--jobs", "10000", "--set", "lease.ttl=3s"]);
 
     let output = command.env("TMPDIR", temporary.path()).output().await.unwrap();
 

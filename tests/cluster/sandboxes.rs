@@ -194,7 +194,7 @@ async fn the_benchmark_runs_each_kind_of_job() {
     if !has_sandboxes() {
         return;
     }
-    let bench = ["bench", "sandbox", "--nodes", "1", "--rounds", "2", "--download", "1", "-o", "json"];
-    let report: Value = serde_json::from_str(&Shell::of_nobody().exits(0, &bench).await.stdout).unwrap();
+    let bench = ["sandbox", "--nodes", "1", "--rounds", "2", "--download", "1", "-o", "json"];
+    let report: Value = serde_json::from_str(&Shell::of_nobody().with_bench().exits(0, &bench).await.stdout).unwrap();
     assert!(report["count"] == 12 && report["image_hosts_added_ms"].is_number(), "{report}");
 }

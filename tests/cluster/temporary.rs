@@ -5,10 +5,13 @@ use quorla_tests::command::{Shell, send_signal};
 use rustix::process::Signal;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 
+fn bench() -> Shell {
+    Shell::of_nobody().with_bench()
+}
+
 /// Sends the signal as soon as the command has printed its first lines, which must contain these words. Returns what it
 /// printed afterwards.
-async fn check(arguments: &[&str], first_lines: &[&str], signal: Signal) -> String {
-    let shell = Shell::of_nobody();
+async fn check(shell: &Shell, arguments: &[&str], first_lines: &[&str], signal: Signal) -> String {
     let temporary = tempfile::tempdir().unwrap();
     let mut command = shell.run(arguments).env("TMPDIR", temporary.path()).spawn().unwrap();
     let mut lines = BufReader::new(command.stderr.take().unwrap()).lines();
@@ -29,52 +32,64 @@ async fn check(arguments: &[&str], first_lines: &[&str], signal: Signal) -> Stri
 
 #[tokio::test]
 async fn control_c_while_the_disk_is_measured_leaves_no_file_behind() {
-    check(&["bench", "submit", "--nodes", "1", "--rate", "1", "--seconds", "60"], &["fdatasync"], Signal::INT).await;
+    check(
+        &Shell::of_nobody(),
+        &["bench", "submit", "--nodes", "1", "--rate", "1", "--seconds", "60"],
+        &["fdatasync"],
+        Signal::INT,
+    )
+    .await;
 }
 
 #[tokio::test]
 async fn control_c_during_the_load_leaves_no_file_behind() {
-    let bench = ["bench", "submit", "--nodes", "1", "--rate", "1", "--seconds", "60"];
-    check(&bench, &["fdatasync", "starting", "measuring for 60 s, after 1 s of warm-up"], Signal::INT).await;
+    let submit = ["bench", "submit", "--nodes", "1", "--rate", "1", "--seconds", "60"];
+    check(
+        &Shell::of_nobody(),
+        &submit,
+        &["fdatasync", "starting", "measuring for 60 s, after 1 s of warm-up"],
+        Signal::INT,
+    )
+    .await;
 }
 
 #[tokio::test]
 async fn bench_process_says_that_seconds_alone_are_ignored() {
-    let bench = ["bench", "process", "--nodes", "1", "--seconds", "1"];
-    check(&bench, &["spawn", "starting", "--seconds is ignored"], Signal::INT).await;
+    let process = ["process", "--nodes", "1", "--seconds", "1"];
+    check(&bench(), &process, &["spawn", "starting", "--seconds is ignored"], Signal::INT).await;
 }
 
 #[tokio::test]
 async fn control_c_while_the_nodes_start_leaves_no_file_behind() {
-    check(&["demo"], &["starting 3 node processes"], Signal::INT).await;
+    check(&Shell::of_nobody(), &["demo"], &["starting 3 node processes"], Signal::INT).await;
     for drill in ["soak", "renewal", "overload", "workers"] {
-        check(&["drill", drill], &["starting 3 node processes"], Signal::INT).await;
+        check(&bench(), &[drill], &["starting 3 node processes"], Signal::INT).await;
     }
 }
 
 #[tokio::test]
 async fn control_c_during_a_drill_leaves_no_file_behind() {
-    check(&["drill", "soak", "--nodes", "1"], &["starting", "filling the caches"], Signal::INT).await;
+    check(&bench(), &["soak", "--nodes", "1"], &["starting", "filling the caches"], Signal::INT).await;
 }
 
 #[tokio::test]
 async fn sigterm_during_a_drill_leaves_no_file_behind() {
-    check(&["drill", "soak", "--nodes", "1"], &["starting", "filling the caches"], Signal::TERM).await;
+    check(&bench(), &["soak", "--nodes", "1"], &["starting", "filling the caches"], Signal::TERM).await;
 }
 
 #[tokio::test]
 async fn control_c_resumes_a_frozen_cluster_so_that_it_can_stop() {
-    let growth = ["bench", "growth", "--nodes", "1", "--jobs", "10000"];
-    let said = check(&growth, &["fdatasync", "starting", "comparing with a new cluster"], Signal::INT).await;
+    let growth = ["growth", "--nodes", "1", "--jobs", "10000"];
+    let said = check(&bench(), &growth, &["fdatasync", "starting", "comparing with a new cluster"], Signal::INT).await;
     assert!(said.lines().all(|line| line.contains("waiting")), "only progress, and no error: {said}");
 }
 
 /// Sends the signal to the third node as soon as the drill runs, and checks that the drill fails without results or
 /// leftovers. Returns its error.
 async fn crash_a_node(signal: Signal) -> String {
-    let shell = Shell::of_nobody();
+    let shell = bench();
     let temporary = tempfile::tempdir().unwrap();
-    let mut drill = shell.run(&["drill", "soak"]).env("TMPDIR", temporary.path()).spawn().unwrap();
+    let mut drill = shell.run(&["soak"]).env("TMPDIR", temporary.path()).spawn().unwrap();
     let mut lines = BufReader::new(drill.stderr.take().unwrap()).lines();
     while !lines.next_line().await.unwrap().unwrap().contains("filling the caches") {}
     let mut clusters = std::fs::read_dir(temporary.path()).unwrap().flatten();

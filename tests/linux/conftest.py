@@ -39,11 +39,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def copy_rust_tests(messages: Path, share: Path) -> None:
-    """Copies the test binaries `all`, each under the name of its crate's directory."""
+    """Copies the test binaries `all`, each under the name of its crate's directory, and `quorla-bench`."""
     for message in map(json.loads, messages.read_text().splitlines()):
         if message.get("executable") and message["target"]["name"] == "all":
             crate = Path(message["manifest_path"]).parent.name
             subprocess.run(["strip", "-o", share / crate, message["executable"]], check=True)
+        if message.get("executable") and message["target"]["name"] == "quorla-bench" and not message["profile"]["test"]:
+            subprocess.run(["strip", "-o", share / "quorla-bench", message["executable"]], check=True)
         # Only programs have a fixed place in the target directory.
         if message.get("executable") and message["target"]["name"] == "quorla" and not message["profile"]["test"]:
             (share / "CARGO_TARGET_TMPDIR").write_text(str(Path(message["executable"]).parents[1] / "tmp"))

@@ -25,10 +25,3 @@ def test_a_limited_sandbox_reaches_only_its_hosts_and_its_steps(machine: Machine
     (attempt,) = jobs.ended(machine, f"{network} -- curl {PRIVATE} {UNLISTED}")["attempts"]
     assert [refused["reason"] for refused in attempt["network"]["refused"]] == ["private_address", "not_listed"]
     machine.run("systemctl stop test-site")
-
-
-def test_the_benchmark_of_sandboxes_measures_a_list_of_hosts_and_the_proxy(machine: Machine) -> None:
-    """The machine may be emulated, so its figures are only printed."""
-    bench = "quorla bench sandbox --nodes 1 --rounds 10 --download 32 -o json"
-    figures = machine.attempt(f"systemd-run --quiet --pipe --property Delegate=yes {bench}").stdout
-    assert "hosts_added_ms" in figures and "download_tunnel_ratio" in figures

@@ -38,3 +38,10 @@ def test_rust_tests_pass(machine: Machine, crate: str, prefix: str) -> None:
     machine.run(DIRECTORY_ON_DISK)
     runs = {name: machine.attempt(f"{IN_THE_ROOT_CGROUP}/srv/share/{crate} --exact {name}") for name in names}
     assert [name for name, run in runs.items() if run.returncode != 0] == []
+
+
+def test_the_benchmark_of_sandboxes_measures_a_list_of_hosts_and_the_proxy(machine: Machine) -> None:
+    """The machine may be emulated, so its figures are only printed."""
+    bench = "/srv/share/quorla-bench sandbox --program /usr/bin/quorla --nodes 1 --rounds 10 --download 32 -o json"
+    figures = machine.attempt(f"systemd-run --quiet --pipe --property Delegate=yes {bench}").stdout
+    assert "hosts_added_ms" in figures and "download_tunnel_ratio" in figures

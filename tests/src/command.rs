@@ -16,6 +16,8 @@ const PROFILE: &str = "trial";
 pub struct Shell {
     state: tempfile::TempDir,
     program: PathBuf,
+    /// What comes before the arguments of each command.
+    options: Vec<String>,
 }
 
 /// What a command has printed.
@@ -79,7 +81,7 @@ impl Shell {
         let state = tempfile::tempdir().expect("a temporary directory");
         let profiles = state.path().join("quorla").join("profiles");
         profile.write(&profiles, PROFILE).expect("the profile is written");
-        Self { state, program: binary::quorla() }
+        Self { state, program: binary::quorla(), options: Vec::new() }
     }
 
     /// Commands of somebody who knows no cluster, or has one of their own begin and end.
@@ -88,13 +90,24 @@ impl Shell {
     /// When there is no room for a directory.
     #[must_use]
     pub fn of_nobody() -> Self {
-        Self { state: tempfile::tempdir().expect("a temporary directory"), program: binary::quorla() }
+        Self {
+            state: tempfile::tempdir().expect("a temporary directory"),
+            program: binary::quorla(),
+            options: Vec::new(),
+        }
     }
 
     /// The same user with another program, such as a released one.
     #[must_use]
     pub fn with_program(self, program: &Path) -> Self {
         Self { program: program.to_owned(), ..self }
+    }
+
+    /// The same user with `quorla-bench`, whose nodes run the program that this shell had.
+    #[must_use]
+    pub fn with_bench(self) -> Self {
+        let options = vec![format!("--program={}", self.program.display())];
+        Self { program: binary::built("quorla-bench"), options, ..self }
     }
 
     /// Runs a command that must end with this exit code.
@@ -111,7 +124,8 @@ impl Shell {
     /// `quorla` with these arguments, its output captured, its input as the caller sets it.
     #[must_use]
     pub fn run(&self, arguments: &[&str]) -> Command {
-        let mut command = quorla(&self.program, arguments, self.state.path());
+        let words: Vec<&str> = self.options.iter().map(String::as_str).chain(arguments.iter().copied()).collect();
+        let mut command = quorla(&self.program, &words, self.state.path());
         command.env("QUORLA_PROFILE", PROFILE);
         command
     }

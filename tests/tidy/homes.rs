@@ -172,7 +172,7 @@ mod tests {
             assert_eq!(found("protocols/models/src/providers.rs", text), 1, "{text}");
             assert_eq!(found("protocols/http-client/src/builder.rs", text), 0, "{text}");
         }
-        assert_eq!(found("cli/src/main.rs", "use quorla_client::Client; fn f() { Client::builder() }"), 0);
+        assert_eq!(found("cli/src/lib.rs", "use quorla_client::Client; fn f() { Client::builder() }"), 0);
     }
 
     #[test]

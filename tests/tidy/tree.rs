@@ -7,8 +7,23 @@ use std::path::{Path, PathBuf};
 const SKIPPED: &[&str] = &["target", ".git", ".tools", "node_modules", "__pycache__"];
 
 /// Extensions (or whole names) of the files that people write.
-const TEXT: &[&str] =
-    &["rs", "toml", "md", "sh", "cc", "py", "ts", "yml", "yaml", "json", "service", "run", "Makefile", "Dockerfile"];
+const TEXT: &[&str] = &[
+    "rs",
+    "toml",
+    "md",
+    "sh",
+    "mk",
+    "cc",
+    "py",
+    "ts",
+    "yml",
+    "yaml",
+    "json",
+    "service",
+    "run",
+    "Makefile",
+    "Dockerfile",
+];
 
 /// All Rust files: path relative to the root, and text. What belongs to a release stays as it was, whatever the rules are.
 pub(super) fn rust_files() -> Vec<(String, String)> {

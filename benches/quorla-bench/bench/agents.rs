@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use futures::{StreamExt as _, TryStreamExt as _};
+use quorla_cli::bench::measured::{Measured, largest_rss_mib};
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::latencies::Latencies;
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::worker::{Failure, Job};
 use quorla_client::{Client, Steps};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 
 use super::calls::{FUNCTION, micros, request, result, run_beside, workers};
-use super::measured::{Measured, largest_rss_mib};
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::latencies::Latencies;
-use crate::local::LocalCluster;
-use crate::output::Output;
 
 /// The rates of the first and of the last calls are each measured over 1/`PARTS` of all calls.
 const PARTS: u64 = 10;

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use quorla_cli::bench::measured::{Measured, largest_rss_mib};
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::local::LocalCluster;
+use quorla_cli::results::Results;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{ArrayRequest, ArrayView, Client, Error, JobId, JobRequest};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 
-use super::measured::{Measured, largest_rss_mib};
 use super::spawn::PROGRAM;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::local::LocalCluster;
-use crate::output::Output;
-use crate::results::Results;
 
 /// Goal for the ratio. beanstalkd, the fastest of the compared systems, reaches 40 % of its machine's rate.
 const RATIO_GOAL: f64 = 0.6;

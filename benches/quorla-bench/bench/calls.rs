@@ -8,21 +8,20 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use futures::{FutureExt as _, TryFutureExt as _};
+use quorla_cli::bench::load::{LoadCallResult, Pacing, Shape};
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::bench::seen::LoadResults;
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::local::LocalCluster;
+use quorla_cli::results::has_one_result;
 use quorla_client::clock::Stopwatch;
 use quorla_client::limits::SLOTS_MAX;
 use quorla_client::worker::{Failure, Job, Worker};
 use quorla_client::{Client, JobRequest, JobView};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
-
-use super::load::{LoadCallResult, Pacing, Shape};
-use super::measured::Measured;
-use super::seen::LoadResults;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::local::LocalCluster;
-use crate::output::Output;
-use crate::results::has_one_result;
 
 /// The called function.
 pub(super) const FUNCTION: &str = "bench";

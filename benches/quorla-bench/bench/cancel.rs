@@ -1,16 +1,15 @@
 //! The cancel workload: cancels a backlog of waiting jobs by a filter.
 
 use clap::Args;
+use quorla_cli::bench::BenchClusterFlags;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{JobRequest, ListQuery, PauseTerms};
-
-use super::BenchClusterFlags;
-use super::measured::Measured;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::local::LocalCluster;
-use crate::number::between;
-use crate::output::Output;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 
 const QUEUE: &str = "bench";
 /// The goal of 5 s for 50,000 jobs, for one job.

@@ -4,20 +4,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use clap::Args;
+use quorla_cli::bench::Paced;
+use quorla_cli::bench::load::LoadCallResult;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::Amount;
+use quorla_cli::local::LocalCluster;
 use quorla_client::limits::VALUE_BYTES_MAX;
 use quorla_client::worker::{Failure, Job};
 use quorla_client::{Client, JobRequest};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 use quorla_definitions::value::bytes;
 use sha2::{Digest as _, Sha256};
 
-use super::Paced;
 use super::calls::{FUNCTION, calls_at_once, request, result, run_beside, workers};
-use super::load::LoadCallResult;
-use super::measured::Measured;
-use crate::fault::Fault;
-use crate::figures::Amount;
-use crate::local::LocalCluster;
-use crate::output::Output;
 
 /// Size of the two quotes around a JSON string.
 const QUOTES_BYTES: usize = 2;

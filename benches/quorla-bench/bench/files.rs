@@ -7,22 +7,22 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
+use quorla_cli::bench::BenchClusterFlags;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::{Amount, Bound, Figures};
+use quorla_cli::local::LocalCluster;
+use quorla_cli::results::Results;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{ArrayRequest, Client, JobRequest, JobState, Transfer};
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 use quorla_definitions::value::bytes;
 
-use super::BenchClusterFlags;
-use super::measured::Measured;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound, Figures};
-use crate::local::LocalCluster;
-use crate::number::between;
-use crate::output::Output;
-use crate::results::Results;
 use content::MIB;
 use meanwhile::{Growth, Submits};
 
-pub(super) const EXAMPLES: &str = "Examples:\n  quorla bench files\n  quorla bench files --size 10GiB -o json\n\n\
+pub(super) const EXAMPLES: &str = "Examples:\n  quorla-bench files\n  quorla-bench files --size 10GiB -o json\n\n\
     One file of random bytes is read, hashed and uploaded, until all voters have synced it. The floor is how fast this machine \
     hashes, writes and syncs as many copies as there are voters; the goal is half of that. Meanwhile 100 jobs per second are \
     submitted, and the memory of the client and of each node is watched. It needs room for the file and for all copies.\n\n\
@@ -113,7 +113,7 @@ async fn upload(
     let list = client.file_list(files.digest).await?;
     let since = Stopwatch::start();
     client.copy_file(files.digest, list.entries()[0].clone(), std::io::sink(), &Transfer::default()).await?;
-    let per_s = crate::figures::per_s(list.bytes() / MIB, since.elapsed());
+    let per_s = quorla_cli::figures::per_s(list.bytes() / MIB, since.elapsed());
     figures.tell("download_per_s", "MiB downloaded per second", Amount::PerSecond(per_s));
     Ok(measured)
 }

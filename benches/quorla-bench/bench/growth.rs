@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _};
+use quorla_cli::bench::BenchClusterFlags;
+use quorla_cli::bench::measured::{Measured, largest_rss_mib};
+use quorla_cli::bench::submit::tomorrow;
+use quorla_cli::figures::{Amount, Bound, Figures};
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::worker::{Failure, Job};
 use quorla_client::{Client, ListQuery};
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 
-use super::BenchClusterFlags;
 use super::calls::{FUNCTION, request, run_beside, workers};
-use super::measured::{Measured, largest_rss_mib};
-use super::submit::tomorrow;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound, Figures};
-use crate::local::LocalCluster;
-use crate::number::between;
-use crate::output::Output;
 
 mod rounds;
 

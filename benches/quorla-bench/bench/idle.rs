@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::{Amount, Bound, Figures};
+use quorla_cli::local::{LocalCluster, NodeProcess, usage};
 use quorla_client::clock::Stopwatch;
 use quorla_client::{JobRequest, NodeRole};
-
-use super::measured::Measured;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound, Figures};
-use crate::local::{LocalCluster, NodeProcess, usage};
-use crate::output::Output;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 
 /// Idle time before the measurement, so that the start has no effect on it.
 const SETTLES: Duration = Duration::from_secs(60);

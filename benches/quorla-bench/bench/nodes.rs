@@ -6,22 +6,22 @@ mod progress;
 mod stages;
 
 use clap::Args;
+use quorla_cli::bench::BenchClusterFlags;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, Pool, TokenRole, TokenTerms};
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 use quorla_definitions::value::bytes;
 
-use super::BenchClusterFlags;
-use super::measured::Measured;
-use crate::fault::Fault;
-use crate::local::LocalCluster;
-use crate::number::between;
-use crate::output::Output;
 use fleet::Fleet;
 use host::Order;
 use stages::NodesBench;
 
-pub(super) const EXAMPLES: &str = "Examples:\n  quorla bench nodes\n  \
-    quorla bench nodes --light 200 --tasks 20000 -o json\n\n\
+pub(super) const EXAMPLES: &str = "Examples:\n  quorla-bench nodes\n  \
+    quorla-bench nodes --light 200 --tasks 20000 -o json\n\n\
     The voters are real nodes. The light nodes share a few processes. Each has its own key, UDP port, connections, agent and store of \
     files, but starts no processes: its jobs are simulated. They join a pool, and all start at once.\n\n\
     While a long job runs on each, the leader is killed, and restarted a lease later; no lease may be lost. Then the idle leader is measured, which \

@@ -4,18 +4,18 @@
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use quorla_cli::bench::load::{LoadCallResult, Pacing};
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::Amount;
+use quorla_cli::latencies::Latencies;
+use quorla_cli::local::LocalCluster;
+use quorla_cli::results::{Results, has_one_result};
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, JobRequest, ListQuery};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 
-use super::load::{LoadCallResult, Pacing};
-use super::measured::Measured;
 use super::spawn::PROGRAM;
-use crate::fault::Fault;
-use crate::figures::Amount;
-use crate::latencies::Latencies;
-use crate::local::LocalCluster;
-use crate::output::Output;
-use crate::results::{Results, has_one_result};
 
 const WAITS_IN_FLIGHT: usize = 512;
 const LIST_PAUSE: Duration = Duration::from_millis(20);

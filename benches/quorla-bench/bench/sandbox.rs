@@ -3,22 +3,21 @@
 mod download;
 
 use clap::Args;
+use quorla_cli::bench::BenchClusterFlags;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::latencies::Latencies;
+use quorla_cli::local::{LocalCluster, write_image};
 use quorla_client::clock::Stopwatch;
 use quorla_client::limits::IMAGES_LABEL;
 use quorla_client::{AllowedHost, Client, JobRequest, JobState, Network};
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
 
+use super::spawn::PROGRAM;
 pub(super) use download::overrides;
 
-use super::BenchClusterFlags;
-use super::measured::Measured;
-use super::spawn::PROGRAM;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::latencies::Latencies;
-use crate::local::{LocalCluster, write_image};
-use crate::number::between;
-
-pub(super) const EXAMPLES: &str = "Example:\n  quorla bench sandbox --nodes 1 --rounds 200 -o json\n\n\
+pub(super) const EXAMPLES: &str = "Example:\n  quorla-bench sandbox --nodes 1 --rounds 200 -o json\n\n\
     The jobs are /bin/true, one at a time, and each is timed from its submit to its end. In each round, one job runs \
     without a sandbox, one with, one without a network, one with a list of hosts, and two in an image that \
     has only this program. The report has the medians, and their differences. The goals are 20 ms for a sandbox, 30 ms with \

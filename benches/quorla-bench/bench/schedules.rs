@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use futures::{StreamExt as _, TryStreamExt as _};
+use quorla_cli::bench::measured::{Measured, largest_rss_mib};
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::{Stopwatch, wall_ms};
 use quorla_client::{Client, Definition, JobRequest, Missed, PauseTerms, Schedule, Times, Trigger};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 
 use super::Schedules;
 use super::idle::processor_times;
-use super::measured::{Measured, largest_rss_mib};
 use super::spawn::PROGRAM;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::local::LocalCluster;
-use crate::output::Output;
 
 const QUEUE: &str = "bench";
 const APPLIES_IN_FLIGHT: usize = 128;

@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::future::try_join_all;
+use quorla_cli::bench::BenchClusterFlags;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::latencies::Latencies;
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, JobId, JobRequest, Keyboard, Screen, Tty, Watched, Watcher, WindowSize};
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
 
-use super::BenchClusterFlags;
 use super::idle::processor_times;
-use super::measured::Measured;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::latencies::Latencies;
-use crate::local::LocalCluster;
-use crate::number::between;
 
 const CPU_PERCENT_GOAL: f64 = 50.0;
 const ATTACH_MS_GOAL: f64 = 100.0;

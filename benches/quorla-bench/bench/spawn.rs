@@ -5,8 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
-
-use crate::fault::Fault;
+use quorla_commands::fault::Fault;
 
 /// The program to start, with and without the cluster.
 pub(super) const PROGRAM: &str = "/bin/true";

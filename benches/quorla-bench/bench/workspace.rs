@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use clap::Args;
+use quorla_cli::bench::BenchClusterFlags;
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::{Amount, Bound};
+use quorla_cli::latencies::Latencies;
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, JobRequest};
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 
-use super::BenchClusterFlags;
 use super::files::content::write_small;
-use super::measured::Measured;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound};
-use crate::latencies::Latencies;
-use crate::local::LocalCluster;
-use crate::number::between;
-use crate::output::Output;
 
-pub(super) const EXAMPLES: &str = "Example:\n  quorla bench workspace --files 30000 -o json\n\n\
+pub(super) const EXAMPLES: &str = "Example:\n  quorla-bench workspace --files 30000 -o json\n\n\
     The first job fills a workspace with files of 10,000 bytes. In each round, one job appends a line to a file of the \
     workspace, and one does the same without a workspace. Each is timed from its submit to its end, so its start and its \
     save are both included. The goal for the difference of the medians is 2 s.";

@@ -6,11 +6,10 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use quorla_cli::local::{LocalCluster, NodeProcess, Ready};
 use quorla_client::{Client, Error, TokenRole, TokenTerms};
+use quorla_commands::fault::Fault;
 use tokio::process::{Child, Command};
-
-use crate::fault::Fault;
-use crate::local::{LocalCluster, NodeProcess, Ready};
 
 const PROFILE: &str = "drill";
 const PYTHON_WORKER: &str = include_str!("crew/mark.py");
@@ -43,7 +42,7 @@ impl Crew {
     pub(super) fn start(&self, name: &str) -> Result<Child, Fault> {
         let program = std::env::current_exe().map_err(|error| Fault::other("find this program", error))?;
         let mut command = self.command(program, name)?;
-        command.args(["drill", "mark-worker", "--name", name, "--record"]).arg(self.record());
+        command.args(["mark-worker", "--name", name, "--record"]).arg(self.record());
         command.args(["--parent", &std::process::id().to_string()]).stdin(Stdio::null());
         command.env("XDG_STATE_HOME", &self.directory).env("QUORLA_PROFILE", PROFILE);
         spawn(command, name)

@@ -8,16 +8,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use quorla_cli::local::die_with_parent;
 use quorla_client::worker::{Failure, Job, Worker};
 use quorla_client::{JobRequest, Options};
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::whole;
+use quorla_commands::session::Session;
+use quorla_commands::stop::Stop;
 use serde::{Deserialize, Serialize};
-
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::local::die_with_parent;
-use crate::number::whole;
-use crate::session::Session;
-use crate::stop::Stop;
 
 /// The function's name.
 const FUNCTION: &str = "mark";
@@ -49,9 +48,12 @@ pub(crate) struct MarkWorker {
     /// End when the process with this id ends
     #[arg(long, value_name = "PID", value_parser = whole::<u32>)]
     parent: Option<u32>,
+    /// Profile of the cluster
+    #[arg(long, env = "QUORLA_PROFILE")]
+    profile: Option<String>,
 }
 
-pub(crate) async fn run(arguments: &MarkWorker, session: &Session) -> Result<Exit, Fault> {
+pub(crate) async fn run(arguments: &MarkWorker) -> Result<Exit, Fault> {
     if let Some(parent) = arguments.parent {
         die_with_parent(parent).map_err(|error| Fault::other("work for a drill", error))?;
     }
@@ -64,7 +66,7 @@ pub(crate) async fn run(arguments: &MarkWorker, session: &Session) -> Result<Exi
         .open(path)
         .map_err(|error| Fault::other(format!("open {}", path.display()), error))?;
     let record = Arc::new(record);
-    let options = Options::from(&session.profile()?.1);
+    let options = Options::from(&Session::new(arguments.profile.clone(), None).profile()?.1);
     let worker = Worker::new(options).name(&name).label(LABEL, &name).slots(SLOTS);
     let worker = worker.handle(FUNCTION, move |job: Job<Mark>| {
         let line = format!("{} {} {name}\n", job.id(), job.fence());

@@ -1,4 +1,4 @@
-//! `quorla drill overload`: sends a cluster many times the load that it can take, and checks the cluster, its running
+//! `quorla-bench overload`: sends a cluster many times the load that it can take, and checks the cluster, its running
 //! jobs and its other clients.
 
 mod flood;
@@ -6,21 +6,21 @@ mod held;
 mod rounds;
 
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use quorla_cli::figures::{Amount, Bound, Figures, per_s};
+use quorla_cli::local::{LocalCluster, Settings};
 use quorla_client::Client;
 use quorla_client::clock::Stopwatch;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::{Output, span};
 use serde_json::json;
 
 use super::crew::Crew;
 use super::sample::{Sample, median, quarter};
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound, Figures, per_s};
-use crate::local::{LocalCluster, Settings};
-use crate::number::between;
-use crate::output::{Output, span};
 use flood::Flood;
 use held::LongRunningJobs;
 use rounds::{Round, Rounds, normal_after_ms, usual_ms};
@@ -40,7 +40,7 @@ const PATIENCE_MS: u64 = 300_000;
 const SLACK_MIB: u64 = 32;
 const MIB: u64 = 1 << 20;
 
-/// Arguments of `quorla drill overload`.
+/// Arguments of `quorla-bench overload`.
 #[derive(Debug, Args)]
 pub(crate) struct Overload {
     /// Minutes of overload
@@ -68,12 +68,13 @@ struct OverloadObservations {
 }
 
 impl Overload {
-    pub(super) fn settings(&self) -> Settings {
+    pub(super) fn settings(&self, program: &Path) -> Settings {
         Settings {
             nodes: 3,
             slots: Some(8),
             directory: self.data_dir.clone(),
             log_filter: "warn".to_owned(),
+            binary: Some(program.to_owned()),
             ..Settings::default()
         }
     }

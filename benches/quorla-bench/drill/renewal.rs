@@ -1,27 +1,28 @@
-//! `quorla drill renewal`: puts load on a cluster whose certificates are valid for minutes only, until each was renewed
+//! `quorla-bench renewal`: puts load on a cluster whose certificates are valid for minutes only, until each was renewed
 //! several times.
 
 mod verdict;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
 use futures::future::try_join_all;
+use quorla_cli::drill::probe::Probe;
+use quorla_cli::local::{LocalCluster, Settings};
+use quorla_cli::temporary_cluster;
 use quorla_client::clock::{Stopwatch, wall_ms};
 use quorla_client::{Client, JobRequest};
+use quorla_commands::dev::NODES_MAX;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::{Output, span};
+use quorla_commands::stop::Stop;
 use quorla_definitions::value::span_ms;
 
-use super::probe::Probe;
 use super::soak::Load;
-use crate::dev::NODES_MAX;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::local::{LocalCluster, Settings};
-use crate::number::between;
-use crate::output::{Output, span};
-use crate::stop::Stop;
-use crate::temporary_cluster;
 use verdict::{CertificateHistory, Verdict};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -29,7 +30,7 @@ const TOLD_EVERY_MS: u64 = 60_000;
 /// The shortest validity that a node accepts.
 const LIFE_MS_MIN: u64 = 60_000;
 
-/// Arguments of `quorla drill renewal`.
+/// Arguments of `quorla-bench renewal`.
 #[derive(Debug, Args)]
 pub(crate) struct Renewal {
     /// Minutes of load
@@ -43,11 +44,12 @@ pub(crate) struct Renewal {
     nodes: u8,
 }
 
-pub(crate) async fn run(arguments: &Renewal, output: &Output) -> Result<Exit, Fault> {
+pub(crate) async fn run(arguments: &Renewal, program: &Path, output: &Output) -> Result<Exit, Fault> {
     let settings = Settings {
         nodes: usize::from(arguments.nodes),
         log_filter: "warn".to_owned(),
         certificate_life: Some(Duration::from_millis(arguments.life)),
+        binary: Some(program.to_owned()),
         ..Settings::default()
     };
     let work = async |cluster: &mut LocalCluster| drill(cluster, arguments, output).await;

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::ops::Range;
 
-use crate::fault::Fault;
-use crate::local::{LocalCluster, usage};
+use quorla_cli::local::{LocalCluster, usage};
+use quorla_commands::fault::Fault;
 
 const MIB: u64 = 1 << 20;
 

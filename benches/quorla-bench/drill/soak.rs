@@ -1,4 +1,4 @@
-//! `quorla drill soak`: puts a mix of load on a cluster for a long time, and checks whether its use of resources grows.
+//! `quorla-bench soak`: puts a mix of load on a cluster for a long time, and checks whether its use of resources grows.
 //!
 //! Retention is so short that all stored records are replaced several times. If disk space, memory or open files still
 //! grow after that, there is a leak.
@@ -9,22 +9,22 @@ pub(super) mod servers;
 mod verdict;
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use quorla_cli::local::{LocalCluster, Settings};
+use quorla_cli::temporary_cluster;
 use quorla_client::clock::Stopwatch;
+use quorla_commands::dev::NODES_MAX;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::{Output, span};
+use quorla_commands::stop::Stop;
 
 use super::sample::Sample;
-use crate::dev::NODES_MAX;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::local::{LocalCluster, Settings};
-use crate::number::between;
-use crate::output::{Output, span};
-use crate::stop::Stop;
-use crate::temporary_cluster;
 use features::Features;
 pub(in crate::drill) use load::{Load, SoakResults};
 use verdict::Verdict;
@@ -45,7 +45,7 @@ logs = \"1m\"
 unused_files = \"10s\"
 ";
 
-/// Arguments of `quorla drill soak`.
+/// Arguments of `quorla-bench soak`.
 #[derive(Debug, Args)]
 pub(crate) struct Soak {
     /// Minutes of load
@@ -59,7 +59,7 @@ pub(crate) struct Soak {
     data_dir: Option<PathBuf>,
 }
 
-pub(crate) async fn run(arguments: &Soak, output: &Output) -> Result<Exit, Fault> {
+pub(crate) async fn run(arguments: &Soak, program: &Path, output: &Output) -> Result<Exit, Fault> {
     let settings = Settings {
         nodes: usize::from(arguments.nodes),
         directory: arguments.data_dir.clone(),
@@ -68,6 +68,7 @@ pub(crate) async fn run(arguments: &Soak, output: &Output) -> Result<Exit, Fault
         gateways: vec![SocketAddr::from((Ipv4Addr::LOCALHOST, 0)); usize::from(arguments.nodes)],
         // The nodes must reach the provider of models on this machine, also where a proxy is set.
         environment: vec![("NO_PROXY".to_owned(), Ipv4Addr::LOCALHOST.to_string())],
+        binary: Some(program.to_owned()),
         ..Settings::default()
     };
     let work = async |cluster: &mut LocalCluster| soak(cluster, arguments.minutes, output).await;

@@ -1,28 +1,28 @@
-//! `quorla drill workers`: several workers run calls of a function, and one of them and then the leader are killed.
+//! `quorla-bench workers`: several workers run calls of a function, and one of them and then the leader are killed.
 //! Compares the results in the cluster with a file outside of it, to which each call adds a line.
 
 mod record;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
 use futures::StreamExt as _;
+use quorla_cli::configured::EveryNode;
+use quorla_cli::drill::progress::Progress;
+use quorla_cli::drill::replicas;
+use quorla_cli::figures::{Amount, Bound, Figures};
+use quorla_cli::local::{LocalCluster, Settings};
+use quorla_cli::results::Results;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{AttemptOutcome, Client, Constraint, JobId, JobState, JobView, LabelRule};
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 use tokio::process::Child;
 
 use super::crew::Crew;
 use super::mark::{LABEL, call};
-use super::progress::Progress;
-use super::replicas;
-use crate::configured::EveryNode;
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound, Figures};
-use crate::local::{LocalCluster, Settings};
-use crate::number::between;
-use crate::output::Output;
-use crate::results::Results;
 use record::Record;
 
 const WAITS_IN_FLIGHT: usize = 512;
@@ -37,7 +37,7 @@ const KILLED: &str = "rust-1";
 const SPARED: &str = "rust-2";
 const PYTHON: &str = "python-1";
 
-/// Arguments of `quorla drill workers`.
+/// Arguments of `quorla-bench workers`.
 #[derive(Debug, Args)]
 pub(crate) struct Workers {
     /// Number of calls, each a job of its own
@@ -54,12 +54,13 @@ pub(crate) struct Workers {
 }
 
 impl Workers {
-    pub(super) fn settings(&self) -> Settings {
+    pub(super) fn settings(&self, program: &Path) -> Settings {
         Settings {
             nodes: 3,
             directory: self.data_dir.clone(),
             log_filter: "warn".to_owned(),
             overrides: self.every_node.overrides.clone(),
+            binary: Some(program.to_owned()),
             ..Settings::default()
         }
     }

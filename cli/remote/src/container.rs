@@ -13,18 +13,20 @@ use clap::Args;
 use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
 use quorla_client::clock::wall_ms;
 use quorla_client::{Client, Options, Profile, Token};
+use quorla_commands::dev::{
+    self, GATEWAY_OFFSET, Greeting, NODES_MAX, READY, Signposts, refuse_other_profile, refuse_second,
+};
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
+use quorla_commands::session::Session;
+use quorla_commands::starting::Starting;
+use quorla_commands::stop::{Stop, listen};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::signal::unix::SignalKind;
 use tokio::time::timeout;
-
-use super::{Dev, GATEWAY_OFFSET, Greeting, NODES_MAX, READY, Signposts, refuse_second};
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::Output;
-use crate::starting::Starting;
-use crate::stop::{Stop, listen};
 
 /// A release names its registry when it is built. Otherwise it is the name that `make image` gives.
 const IMAGE: &str = match option_env!("QUORLA_DEV_IMAGE_DEFAULT") {
@@ -44,9 +46,11 @@ const RELAYS_FROM: u16 = 80;
 const PORTS_FROM: u16 = 20_000;
 const PORTS: u16 = 10_000;
 
+pub(crate) type Dev = dev::Dev<RunnerFlags>;
+
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Container (this program runs the cluster in one)")]
-pub(super) struct RunnerFlags {
+pub(crate) struct RunnerFlags {
     /// Image with the same version of Quorla, and with the programs that your jobs need
     #[arg(long, env = "QUORLA_DEV_IMAGE", default_value = IMAGE, value_name = "IMAGE")]
     image: String,
@@ -74,7 +78,8 @@ struct Container {
     is_ready: bool,
 }
 
-pub(super) async fn run(arguments: &Dev, output: &Output) -> Result<Exit, Fault> {
+pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    refuse_other_profile(session)?;
     let starting = Starting::begin()?;
     refuse_second()?;
     let engine = find_engine(arguments.runner.engine.as_deref()).await?;

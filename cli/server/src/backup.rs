@@ -8,13 +8,12 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use quorla_client::amount::size;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Document, Output, Table, date, json, printed};
+use quorla_commands::session::Session;
 use quorla_node::backup::restore::FormerCluster;
 use quorla_node::backup::{Backup, BackupError, BackupKey, BackupListing, Vault};
-
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::{Document, Output, Table, date, json, printed};
-use crate::session::Session;
 
 pub(crate) const TARGETS: &str = "TARGET is a directory, or the address of an object store: s3://bucket/path, with its credentials and \
     endpoint in the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT).\n\

@@ -6,13 +6,12 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
 use quorla_client::text;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Document, Output, Table, printed};
 use quorla_node::backup::BackupKey;
 use quorla_node::config::{Config, KeySource, Problems, Sources};
 use serde_json::json;
-
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::{Document, Output, Table, printed};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConfigCommand {

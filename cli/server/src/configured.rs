@@ -4,11 +4,10 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::flag::assignment;
 use quorla_node::config::{Config, Sources};
-
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::flag::assignment;
 
 /// The usual name of the file.
 const USUAL_FILE: &str = "cluster.toml";
@@ -23,11 +22,12 @@ pub(crate) struct Configured {
     overrides: Vec<(String, String)>,
 }
 
+/// The flag `--set` of a command that starts several nodes.
 #[derive(Debug, Args)]
-pub(crate) struct EveryNode {
+pub struct EveryNode {
     /// Set a configuration key of every node: retention.jobs=1000; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = assignment)]
-    pub(crate) overrides: Vec<(String, String)>,
+    pub overrides: Vec<(String, String)>,
 }
 
 impl Configured {

@@ -1,15 +1,15 @@
 //! `quorla demo`: starts a temporary cluster and runs `drill kill-leader` on it.
 
 use clap::Args;
+use quorla_commands::dev::NODES_MAX;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
+use quorla_commands::stop::Stop;
 
-use crate::dev::NODES_MAX;
 use crate::drill::{Harm, Load, Target, hurt_leader};
-use crate::exit::Exit;
-use crate::fault::Fault;
 use crate::local::{LocalCluster, Settings};
-use crate::number::between;
-use crate::output::Output;
-use crate::stop::Stop;
 use crate::temporary_cluster;
 
 #[derive(Debug, Args)]

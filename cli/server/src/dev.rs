@@ -1,27 +1,33 @@
 //! Runs the nodes of `quorla dev` as child processes.
 
+mod kept;
+mod relay;
+
 use std::path::Path;
 
 use clap::Args;
 use quorla_client::{Profile, Token, TokenRole, TokenTerms, profile};
+use quorla_commands::dev::{self, Greeting, NODES_MAX, READY, Signposts, refuse_other_profile, refuse_second};
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
+use quorla_commands::session::Session;
+use quorla_commands::starting::Starting;
+use quorla_commands::stop::{Stop, listen};
+use quorla_commands::token::terms_of;
 use quorla_processes::environment::{PATH_DEFAULT, own_directory};
 use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{Signal, SignalKind};
 
-use super::kept::{self, Flags};
-use super::relay::Relay;
-use super::{Dev, Greeting, NODES_MAX, READY, Signposts, refuse_second};
-use crate::exit::Exit;
-use crate::fault::Fault;
 use crate::local::{Control, ControlledNode, LocalCluster, NodeEnd, NodeProcess, Ready, Settings, created_nodes};
-use crate::output::Output;
-use crate::starting::Starting;
-use crate::stop::{Stop, listen};
-use crate::token::terms_of;
+use kept::Flags;
+use relay::Relay;
+
+pub(crate) type Dev = dev::Dev<RunnerFlags>;
 
 /// What the program without the server passes to the one in its container.
 #[derive(Debug, Args)]
-pub(super) struct RunnerFlags {
+pub(crate) struct RunnerFlags {
     /// Print only the token, and stop when standard input ends. Not all engines pass on signals
     #[arg(long, hide = true)]
     in_container: bool,
@@ -41,21 +47,20 @@ impl RunnerFlags {
     }
 }
 
-impl Dev {
-    fn flags(&self) -> Flags {
-        Flags {
-            nodes: self.nodes,
-            port: self.port,
-            slots: self.slots,
-            log_filter: self.log_filter.clone(),
-            set: self.overrides.clone(),
-        }
+fn flags_of(arguments: &Dev) -> Flags {
+    Flags {
+        nodes: arguments.nodes,
+        port: arguments.port,
+        slots: arguments.slots,
+        log_filter: arguments.log_filter.clone(),
+        set: arguments.overrides.clone(),
     }
 }
 
-pub(super) async fn run(arguments: &Dev, output: &Output) -> Result<Exit, Fault> {
+pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> Result<Exit, Fault> {
+    refuse_other_profile(session)?;
     let runner = &arguments.runner;
-    let given = arguments.flags();
+    let given = flags_of(arguments);
     let directory = arguments.data_dir.as_deref();
     let flags = match directory.filter(|_| !arguments.forget_settings) {
         Some(directory) => given.over(Flags::read(directory)?),

@@ -1,47 +1,39 @@
 //! `quorla drill`: causes a failure while real jobs run, and checks the result.
 //!
 //! `drill kill-leader`, `pause` and `partition` on the running dev cluster, and `demo` on a temporary one, use the same
-//! code. The other drills start clusters of their own.
+//! code. `drill region` starts clusters of its own, as do the drills of `quorla-bench`.
 
-mod crew;
 mod files;
 mod harm;
 mod judge;
 mod kill;
 mod load;
-mod mark;
-mod overload;
-mod probe;
-mod progress;
+pub mod probe;
+pub mod progress;
 mod region;
-mod renewal;
-mod replicas;
-mod sample;
-mod soak;
+pub mod replicas;
 mod target;
 mod verdict;
-mod workers;
 
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use quorla_client::Client;
 use quorla_client::clock::Stopwatch;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
+use quorla_commands::session::Session;
+use quorla_commands::stop::Stop;
 
-pub(crate) use harm::Harm;
-pub(crate) use probe::Probe;
-pub(crate) use target::Target;
-
-use crate::exit::Exit;
-use crate::fault::Fault;
 use crate::figures::Figures;
 use crate::local::{LocalCluster, Settings};
-use crate::number::between;
-use crate::output::Output;
-use crate::session::Session;
-use crate::stop::Stop;
 use crate::temporary_cluster;
+pub(crate) use harm::Harm;
+use probe::Probe;
 use progress::Progress;
+pub(crate) use target::Target;
 use verdict::Verdict;
 
 /// How long a cluster with a quorum may take to answer a read, including an election.
@@ -65,51 +57,9 @@ pub(crate) enum DrillCommand {
                             For twice its lease the leader refuses the other nodes, while clients still reach it. Exits with 0 only \
                             when no job was lost, each has exactly one result, and all replicas agree.")]
     Partition(Load),
-    /// Load a temporary cluster for an hour, and check for leaks of memory, files and disk space
-    #[command(
-        hide = true,
-        after_help = "Example:\n  quorla drill soak --minutes 60\n\n\
-        The load is a mix of jobs, arrays, output, failures, cancellations, lists and connections; files; a service behind the \
-        gateway, with updates; teams; and requests to a model that the drill simulates. Retention is so \
-        short that all stored records are replaced several times. Exits with 0 only when nothing failed, and memory, \
-        open files and disk use did not grow between the second and the last quarter of the time."
-    )]
-    Soak(soak::Soak),
-    /// Load a temporary cluster whose certificates are valid for minutes, and check that their renewal drops no connection
-    #[command(
-        hide = true,
-        after_help = "Example:\n  quorla drill renewal --minutes 10 --life 2m\n\n\
-        One client stays connected to each node, others come and go, and jobs run all the time. Exits with 0 only when \
-        every certificate was renewed several times, no connection was dropped and nothing failed."
-    )]
-    Renewal(renewal::Renewal),
-    /// Send a temporary cluster ten times the load that it can take, and check that it stays healthy
-    #[command(
-        hide = true,
-        after_help = "Examples:\n  quorla drill overload --minutes 5\n  quorla drill overload --minutes 1 --times 20 -o json\n\n\
-        Meanwhile processes and calls of a worker keep running, and another client runs short jobs, one after the \
-        other. Exits with 0 only when every refusal said when to try again, no node's memory grew, no lease was lost \
-        and no short job failed. The report also shows how soon short jobs were as fast as before: the goal is 5 s."
-    )]
-    Overload(overload::Overload),
-    /// Kill a worker and the leader while workers run thousands of function calls
-    #[command(
-        hide = true,
-        after_help = "Examples:\n  quorla drill workers --jobs 10000\n  quorla drill workers --python client/python/src\n\n\
-        Runs on a temporary cluster. Each call appends its job and its fence, which rises with each attempt, to a file \
-        outside of the cluster. Exits with 0 only when each job has exactly one result, which is that of its last call \
-        in the file, when fences never decrease there, and when all replicas agree."
-    )]
-    Workers(workers::Workers),
     /// Lose all nodes of a temporary cluster under load, and time the takeover from its backups
     #[command(after_help = region::EXAMPLES)]
     Region(region::Region),
-    /// Run as a worker of `drill workers`, which starts this command
-    #[command(hide = true, after_help = "Example:\n  quorla drill mark-worker --name w1 --record calls.txt")]
-    MarkWorker(mark::MarkWorker),
-    /// Run as an instance of the service of `drill soak`, which starts this command
-    #[command(hide = true, after_help = "Example:\n  quorla drill echo-server --port 8080")]
-    EchoServer(soak::servers::EchoServer),
 }
 
 #[derive(Debug, Args)]
@@ -124,19 +74,7 @@ pub(crate) async fn run(command: &DrillCommand, session: &Session, output: &Outp
         DrillCommand::KillLeader(arguments) => (Harm::Kill, arguments),
         DrillCommand::Pause(arguments) => (Harm::Pause, arguments),
         DrillCommand::Partition(arguments) => (Harm::Partition, arguments),
-        DrillCommand::Soak(arguments) => return soak::run(arguments, output).await,
-        DrillCommand::Renewal(arguments) => return renewal::run(arguments, output).await,
-        DrillCommand::Overload(arguments) => {
-            let drill = async |cluster: &mut LocalCluster| overload::drill(cluster, arguments, output).await;
-            return on_own_cluster("overload", arguments.settings(), output, drill).await;
-        }
-        DrillCommand::Workers(arguments) => {
-            let drill = async |cluster: &mut LocalCluster| workers::drill(cluster, arguments, output).await;
-            return on_own_cluster("workers", arguments.settings(), output, drill).await;
-        }
-        DrillCommand::EchoServer(arguments) => return soak::servers::echo(arguments).await,
         DrillCommand::Region(arguments) => return region::run(arguments, output).await,
-        DrillCommand::MarkWorker(arguments) => return mark::run(arguments, session).await,
     };
     let (name, profile) = session.awaited_profile().await?;
     let mut target = Target::dev(&name, &profile, harm)?;
@@ -153,7 +91,7 @@ pub(crate) async fn run(command: &DrillCommand, session: &Session, output: &Outp
 }
 
 /// Starts a cluster for one drill, runs the drill, and prints its result.
-async fn on_own_cluster(
+pub async fn on_own_cluster(
     name: &str,
     settings: Settings,
     output: &Output,

@@ -4,10 +4,10 @@
 use std::fmt;
 use std::time::Duration;
 
+use quorla_commands::output::{Document, Table};
 use serde_json::{Map, Value};
 
 use crate::latencies::Latencies;
-use crate::output::{Document, Table};
 
 /// The columns of a table of results. `EXPECTED` holds a required value or a goal.
 pub(crate) const COLUMNS: [&str; 4] = ["WHAT", "IS", "EXPECTED", "VERDICT"];
@@ -16,57 +16,74 @@ const QUANTILES: [(&str, f64); 4] = [("p50", 0.5), ("p99", 0.99), ("p999", 0.999
 
 /// A value with its unit. Values of the same unit can be compared.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
-pub(crate) enum Amount {
+pub enum Amount {
+    /// A number of things.
     Count(u64),
+    /// A rate.
     PerSecond(f64),
+    /// Milliseconds.
     Ms(f64),
+    /// Mebibytes.
     Mib(u64),
+    /// A share, where 100 is all.
     Percent(f64),
+    /// A quotient of two values with the same unit.
     Ratio(f64),
 }
 
 /// The required value or goal of a figure.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Bound {
+pub enum Bound {
+    /// This value only.
     Exactly(Amount),
+    /// This value or less.
     AtMost(Amount),
+    /// This value or more.
     AtLeast(Amount),
 }
 
 /// The rate per second, from a count and a duration.
-pub(crate) fn per_s(count: u64, elapsed: Duration) -> f64 {
+pub fn per_s(count: u64, elapsed: Duration) -> f64 {
     f64::from(u32::try_from(count).unwrap_or(u32::MAX)) / elapsed.as_secs_f64()
 }
 
 /// The figures of one measurement.
 #[derive(Debug)]
-pub(crate) struct Figures {
+pub struct Figures {
     fields: Map<String, Value>,
     rows: Vec<[String; 4]>,
     holds: bool,
 }
 
+impl Default for Figures {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl Figures {
-    pub(crate) fn new() -> Self {
+    /// No figures yet.
+    pub fn new() -> Self {
         Self { fields: Map::new(), rows: Vec::new(), holds: true }
     }
 
     /// Adds a value to the JSON only.
-    pub(crate) fn field(&mut self, key: &str, value: impl Into<Value>) {
+    pub fn field(&mut self, key: &str, value: impl Into<Value>) {
         self.fields.insert(key.to_owned(), value.into());
     }
 
     /// Adds a row to the table only.
-    pub(crate) fn words(&mut self, what: &str, is: &str) {
+    pub fn words(&mut self, what: &str, is: &str) {
         self.rows.push([what.to_owned(), is.to_owned(), String::new(), String::new()]);
     }
 
-    pub(crate) fn tell(&mut self, key: &str, what: &str, is: Amount) {
+    /// Adds a figure without a goal.
+    pub fn tell(&mut self, key: &str, what: &str, is: Amount) {
         self.aim(key, what, is, None);
     }
 
     /// Adds a figure with a goal. Missing the goal is no failure, because machines differ.
-    pub(crate) fn aim(&mut self, key: &str, what: &str, is: Amount, goal: Option<Bound>) {
+    pub fn aim(&mut self, key: &str, what: &str, is: Amount, goal: Option<Bound>) {
         let mark = match goal {
             None => "",
             Some(goal) if goal.allows(is) => "ok",
@@ -77,14 +94,14 @@ impl Figures {
     }
 
     /// Adds a figure with a required value. If it differs, the whole result fails.
-    pub(crate) fn must(&mut self, key: &str, what: &str, is: Amount, must_be: Bound) {
+    pub fn must(&mut self, key: &str, what: &str, is: Amount, must_be: Bound) {
         let holds = must_be.allows(is);
         self.holds &= holds;
         self.put(key, what, is, must_be.to_string(), if holds { "ok" } else { "FAILED" });
     }
 
     /// Adds the quantiles of a duration. One of them may have a goal in milliseconds.
-    pub(crate) fn spread(&mut self, prefix: &str, what: &str, of: &Latencies, goal: Option<(&str, f64)>) {
+    pub fn spread(&mut self, prefix: &str, what: &str, of: &Latencies, goal: Option<(&str, f64)>) {
         for (name, quantile) in QUANTILES {
             let goal = goal.filter(|(of, _)| *of == name).map(|(_, ms)| Bound::AtMost(Amount::Ms(ms)));
             self.aim(&format!("{prefix}{name}_ms"), &format!("{what}, {name}"), Amount::Ms(of.ms(quantile)), goal);
@@ -92,19 +109,19 @@ impl Figures {
     }
 
     /// Adds all figures of another measurement.
-    pub(crate) fn append(&mut self, other: Self) {
+    pub fn append(&mut self, other: Self) {
         self.fields.extend(other.fields);
         self.rows.extend(other.rows);
         self.holds &= other.holds;
     }
 
     /// Whether all figures have their required values.
-    pub(crate) const fn holds(&self) -> bool {
+    pub const fn holds(&self) -> bool {
         self.holds
     }
 
     /// All figures as a document with this name.
-    pub(crate) fn document(mut self, name: &str) -> Document {
+    pub fn document(mut self, name: &str) -> Document {
         self.field("holds", self.holds);
         let mut table = Table::new(COLUMNS);
         self.rows.into_iter().for_each(|row| table.row(row));
@@ -119,20 +136,21 @@ impl Figures {
 
 impl Amount {
     /// The length of a list.
-    pub(crate) fn of(count: usize) -> Self {
+    pub fn of(count: usize) -> Self {
         Self::Count(u64::try_from(count).unwrap_or(u64::MAX))
     }
 
-    pub(crate) fn time(time: Duration) -> Self {
+    /// A duration, in milliseconds.
+    pub fn time(time: Duration) -> Self {
         Self::Ms(time.as_secs_f64() * 1_000.0)
     }
 }
 
 impl Bound {
     /// Exactly 0.
-    pub(crate) const NONE: Self = Self::Exactly(Amount::Count(0));
+    pub const NONE: Self = Self::Exactly(Amount::Count(0));
     /// At least one.
-    pub(crate) const SOME: Self = Self::AtLeast(Amount::Count(1));
+    pub const SOME: Self = Self::AtLeast(Amount::Count(1));
 
     fn allows(self, is: Amount) -> bool {
         match self {

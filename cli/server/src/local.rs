@@ -18,12 +18,13 @@ mod ready;
 mod root;
 mod scope;
 mod settings;
-pub(crate) mod usage;
+pub mod usage;
 mod watch;
 
 pub use cluster::{LocalCluster, NodeEnd};
 pub use control::{Control, ControlledNode};
 pub use environment::NodeEnvironment;
+pub use frozen::Frozen;
 pub(crate) use identities::created_nodes;
 pub use identities::credentials;
 pub use image::write_image;

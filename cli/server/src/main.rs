@@ -1,4 +1,4 @@
-//! The binary `quorla`. All code but the allocator is in the library, so that tests can use it to start clusters.
+//! The binary `quorla`. All code but the allocator is in the library, so that tests and benchmarks can start clusters.
 
 mod allocator;
 

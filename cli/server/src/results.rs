@@ -2,15 +2,15 @@
 
 use futures::StreamExt as _;
 use quorla_client::{AttemptOutcome, Client, JobId, JobState, JobView};
+use quorla_commands::fault::Fault;
 
-use crate::fault::Fault;
 use crate::figures::{Amount, Bound, Figures};
 
 const READS_IN_FLIGHT: usize = 64;
 
 /// The result of the check.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Results {
+pub struct Results {
     succeeded: u64,
     one_result: u64,
     attempts: u64,
@@ -18,7 +18,7 @@ pub(crate) struct Results {
 
 impl Results {
     /// Reads all of these jobs again.
-    pub(crate) async fn read(client: &Client, jobs: impl Iterator<Item = JobId>) -> Result<Self, Fault> {
+    pub async fn read(client: &Client, jobs: impl Iterator<Item = JobId>) -> Result<Self, Fault> {
         let mut reads = futures::stream::iter(jobs.map(|job| client.info(job))).buffer_unordered(READS_IN_FLIGHT);
         let mut found = Self::default();
         while let Some(job) = reads.next().await {
@@ -27,14 +27,15 @@ impl Results {
         Ok(found)
     }
 
-    pub(crate) fn count(&mut self, job: &JobView) {
+    /// Checks one more job.
+    pub fn count(&mut self, job: &JobView) {
         self.succeeded += u64::from(job.state == JobState::Succeeded);
         self.one_result += u64::from(has_one_result(job));
         self.attempts += u64::from(job.attempts_total);
     }
 
     /// Adds the figures with their required values. `things` is the name of the jobs in the table.
-    pub(crate) fn tell(&self, figures: &mut Figures, jobs: u64, things: &str) {
+    pub fn tell(&self, figures: &mut Figures, jobs: u64, things: &str) {
         let all = Bound::Exactly(Amount::Count(jobs));
         figures.must("succeeded", &format!("{things} that succeeded"), Amount::Count(self.succeeded), all);
         figures.must("one_result", &format!("{things} with exactly one result"), Amount::Count(self.one_result), all);
@@ -43,7 +44,7 @@ impl Results {
 }
 
 /// Whether exactly one attempt of a job succeeded.
-pub(crate) fn has_one_result(job: &JobView) -> bool {
+pub fn has_one_result(job: &JobView) -> bool {
     job.attempts.iter().filter(|attempt| attempt.outcome == AttemptOutcome::Succeeded).count() == 1
 }
 

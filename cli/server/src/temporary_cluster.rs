@@ -1,14 +1,15 @@
 //! Runs a benchmark, a drill or the demo on a temporary cluster, which is stopped at the end, also after Ctrl-C.
 
-use crate::fault::Fault;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
+use quorla_commands::stop::Stop;
+
 use crate::local::{LocalCluster, Settings};
-use crate::output::Output;
-use crate::stop::Stop;
 
 /// Starts a cluster, runs `work` on it, and stops it. Returns `None` if a signal asked to stop earlier.
 ///
 /// Fails as soon as a node crashes: the cluster may survive that, but its figures would be those of a smaller cluster.
-pub(crate) async fn run<T>(
+pub async fn run<T>(
     settings: Settings,
     stop: &mut Stop,
     output: &Output,

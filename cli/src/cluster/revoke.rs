@@ -4,15 +4,12 @@ use std::path::Path;
 
 use clap::Args;
 use quorla_client::RevokedKey;
-#[cfg(feature = "server")]
-use quorla_node::identity::key_of_certificate;
 
+use crate::Program;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::Session;
-#[cfg(not(feature = "server"))]
-use crate::without_server::key_of_certificate;
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster revoke client.crt --reason 'laptop lost'\n  \
     quorla cluster revoke 0f3a… --reason 'laptop lost'\n\n\
@@ -30,21 +27,25 @@ pub(crate) struct Revoke {
     reason: Option<String>,
 }
 
-pub(super) async fn run(revoke: Revoke, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let key = key_of(revoke.key)?;
+pub(super) async fn run(
+    revoke: Revoke,
+    program: &dyn Program,
+    session: &Session,
+    output: &Output,
+) -> Result<Exit, Fault> {
+    let key = key_of(revoke.key, program)?;
     let revoked = session.connect().await?.client.revoke_key(&key, revoke.reason).await?;
     printed(output, &document(&revoked), Exit::OK)
 }
 
 /// Reads the key from a certificate, if the text names a file and is not a key itself.
-fn key_of(text: String) -> Result<String, Fault> {
+fn key_of(text: String, program: &dyn Program) -> Result<String, Fault> {
     let path = Path::new(&text);
     let is_key = text.len() == 64 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
     if is_key || matches!(path.try_exists(), Ok(false)) {
         return Ok(text);
     }
-    let read = key_of_certificate(path).map_err(|error| Fault::usage(format!("revoke a key: {error}")));
-    read.map(|key| key.to_string())
+    program.key_of_certificate(path).map_err(|error| Fault::usage(format!("revoke a key: {error}")))
 }
 
 fn document(revoked: &RevokedKey) -> Document {

@@ -8,6 +8,7 @@ use clap::Subcommand;
 use quorla_client::{Client, MemberView, MembersView, NodeState, NodeView};
 
 use super::{copies, is_working_voter, known, node_votes};
+use crate::Program;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, json};
@@ -35,14 +36,19 @@ pub(crate) enum UpgradeCommand {
     },
 }
 
-pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
+pub(super) async fn run(
+    command: &UpgradeCommand,
+    program: &dyn Program,
+    session: &Session,
+    output: &Output,
+) -> Result<Exit, Fault> {
     match command {
-        UpgradeCommand::Check => check(session, output).await,
+        UpgradeCommand::Check => check(&Build::of(program), session, output).await,
         UpgradeCommand::Finish { dry_run } => finish::run(*dry_run, session, output).await,
     }
 }
 
-async fn check(session: &Session, output: &Output) -> Result<Exit, Fault> {
+async fn check(build: &Build, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let client = session.connect().await?.client;
     let mut status = client.status().await?;
     // Only a leader knows which nodes vote and how far they lag behind.
@@ -51,7 +57,7 @@ async fn check(session: &Session, output: &Output) -> Result<Exit, Fault> {
         None => MembersView { voters_wanted: 0, members: Vec::new(), is_changing: false },
     };
     mark_stopping_voters(&client, &members.members, &mut status.nodes).await;
-    let mut plan = Plan::of(&status, &members, &Build::own());
+    let mut plan = Plan::of(&status, &members, build);
     if status.leader.is_some()
         && let Some(files) = copies::read(&client, &status).await?
     {

@@ -8,7 +8,7 @@ const NODES_NAMED_MAX: usize = 10;
 /// How serious a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum State {
+pub enum State {
     /// Nothing to do.
     Ok,
     /// It works, but worse than it could, or not for long.
@@ -29,11 +29,15 @@ impl State {
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Finding {
-    pub(super) check: &'static str,
-    pub(super) state: State,
-    pub(super) found: String,
-    pub(super) remedy: Option<String>,
+pub struct Finding {
+    /// The name of the check.
+    pub check: &'static str,
+    /// How serious it is.
+    pub state: State,
+    /// What the check has found.
+    pub found: String,
+    /// What to do; `None` if all is well.
+    pub remedy: Option<String>,
 }
 
 /// Limits the per-node findings of one check: keeps the most serious ones, and adds one finding that counts the rest.
@@ -49,15 +53,18 @@ pub(super) fn of_few(findings: impl Iterator<Item = Finding>) -> Vec<Finding> {
 }
 
 impl Finding {
-    pub(super) fn ok(check: &'static str, found: impl Into<String>) -> Self {
+    /// A check that has passed.
+    pub fn ok(check: &'static str, found: impl Into<String>) -> Self {
         Self { check, state: State::Ok, found: found.into(), remedy: None }
     }
 
-    pub(super) fn warning(check: &'static str, found: impl Into<String>, remedy: impl Into<String>) -> Self {
+    /// A finding of [`State::Warning`].
+    pub fn warning(check: &'static str, found: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self { state: State::Warning, remedy: Some(remedy.into()), ..Self::ok(check, found) }
     }
 
-    pub(super) fn problem(check: &'static str, found: impl Into<String>, remedy: impl Into<String>) -> Self {
+    /// A finding of [`State::Problem`].
+    pub fn problem(check: &'static str, found: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self { state: State::Problem, remedy: Some(remedy.into()), ..Self::ok(check, found) }
     }
 }

@@ -6,18 +6,19 @@ use serde_json::Value;
 
 /// A table with a header.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Table {
+pub struct Table {
     header: Vec<String>,
     rows: Vec<Vec<String>>,
 }
 
 impl Table {
-    pub(crate) fn new<const N: usize>(header: [&str; N]) -> Self {
+    /// A table with these columns and no rows.
+    pub fn new<const N: usize>(header: [&str; N]) -> Self {
         Self { header: header.iter().map(|&name| name.to_owned()).collect(), rows: Vec::new() }
     }
 
     /// A table without a header, with a name and a value in each row.
-    pub(crate) fn pairs() -> Self {
+    pub fn pairs() -> Self {
         Self::default()
     }
 
@@ -37,7 +38,8 @@ impl Table {
         !self.header.is_empty() && self.rows.is_empty()
     }
 
-    pub(crate) fn row<const N: usize>(&mut self, cells: [String; N]) {
+    /// Adds a row.
+    pub fn row<const N: usize>(&mut self, cells: [String; N]) {
         self.rows.push(cells.into());
     }
 
@@ -54,12 +56,13 @@ impl Table {
         }
     }
 
-    pub(crate) fn pair(&mut self, name: &str, value: impl std::fmt::Display) {
+    /// Adds a name with its value.
+    pub fn pair(&mut self, name: &str, value: impl std::fmt::Display) {
         self.rows.push(vec![name.to_owned(), value.to_string()]);
     }
 
     /// Adds a pair if there is a value.
-    pub(crate) fn maybe(&mut self, name: &str, value: Option<impl std::fmt::Display>) {
+    pub fn maybe(&mut self, name: &str, value: Option<impl std::fmt::Display>) {
         if let Some(value) = value {
             self.pair(name, value);
         }
@@ -86,7 +89,8 @@ impl Table {
         }
     }
 
-    pub(crate) fn render(&self, on_terminal: bool, colours: bool) -> String {
+    /// The text: aligned on a terminal, otherwise separated by tabs.
+    pub fn render(&self, on_terminal: bool, colours: bool) -> String {
         if on_terminal { self.aligned(colours) } else { self.separated() }
     }
 

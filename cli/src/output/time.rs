@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 
 /// `2026-11-21 10:24:11+09:00`, from milliseconds since 1970.
-pub(crate) fn date(ms: u64) -> String {
+pub fn date(ms: u64) -> String {
     local(ms).strftime("%Y-%m-%d %H:%M:%S%:z").to_string()
 }
 
@@ -52,7 +52,7 @@ fn zone() -> TimeZone {
 }
 
 /// `850ms`, `3.2s`, `5m12s`, `2h03m`, `4d07h`.
-pub(crate) fn span(ms: u64) -> String {
+pub fn span(ms: u64) -> String {
     match ms {
         0..1_000 => format!("{ms}ms"),
         1_000..60_000 => format!("{}.{}s", ms / 1_000, ms % 1_000 / 100),
@@ -63,7 +63,7 @@ pub(crate) fn span(ms: u64) -> String {
 }
 
 /// The time since something happened, in words.
-pub(crate) fn ago(ms: u64, now_ms: u64) -> String {
+pub fn ago(ms: u64, now_ms: u64) -> String {
     format!("{} ago", span(now_ms.saturating_sub(ms)))
 }
 

@@ -90,11 +90,6 @@ def test_clean_up_steps_outlast_a_cancel_by_filter_even_if_it_is_repeated(
     assert client.wait(run, PATIENCE)["state"] == "cancelled"
 
 
-def test_the_benchmark_cancels_more_than_one_page(cluster: Cluster) -> None:
-    report = json.loads(cluster.quorla("bench", "cancel", "--nodes", "1", "--jobs", "1100", "-o", "json"))
-    assert (report["cancelled"], report["live"]) == (1100, 0)
-
-
 def test_the_limits_of_a_token_and_its_team_hold_for_each_job(cluster: Cluster, client: quorla.Client) -> None:
     cluster.quorla("team", "create", "red")
     red = quorla.Client(cluster.url, cluster.token, team="red")

@@ -155,8 +155,7 @@ async fn a_job_saves_only_what_its_user_may_read(user: &User) {
 
 #[tokio::test]
 async fn the_benchmark_counts_one_fetch_for_each_node() {
-    let bench =
-        ["bench", "files", "--nodes", "1", "--size", "3MiB", "--project-files", "20", "--tasks", "40", "-o", "json"];
-    let report: Value = serde_json::from_str(&Shell::of_nobody().exits(0, &bench).await.stdout).unwrap();
+    let bench = ["files", "--nodes", "1", "--size", "3MiB", "--project-files", "20", "--tasks", "40", "-o", "json"];
+    let report: Value = serde_json::from_str(&Shell::of_nobody().with_bench().exits(0, &bench).await.stdout).unwrap();
     assert_eq!((&report["count"], &report["array_fetches_max"]), (&3.into(), &1.into()), "{report}");
 }

@@ -244,7 +244,7 @@ async fn a_forgotten_workspace_leaves_no_byte_on_any_node() {
 
 #[tokio::test]
 async fn the_benchmark_saves_a_version_in_each_round() {
-    let bench = ["bench", "workspace", "--nodes", "1", "--files", "20", "--rounds", "2", "-o", "json"];
-    let report: Value = serde_json::from_str(&Shell::of_nobody().exits(0, &bench).await.stdout).unwrap();
+    let bench = ["workspace", "--nodes", "1", "--files", "20", "--rounds", "2", "-o", "json"];
+    let report: Value = serde_json::from_str(&Shell::of_nobody().with_bench().exits(0, &bench).await.stdout).unwrap();
     assert!(report["versions"] == 3 && report["added_ms"].is_number(), "{report}");
 }

@@ -25,7 +25,7 @@ pub(super) struct Work {
     record: tempfile::NamedTempFile,
 }
 
-/// `quorla drill mark-worker`: each call of its function adds a line to a file.
+/// `mark-worker` of `quorla-bench`, or of a released `quorla drill`: each call of its function adds a line to a file.
 struct Worker {
     name: &'static str,
     process: Child,
@@ -91,8 +91,10 @@ impl Work {
 impl Worker {
     fn start(trial: &Trial, name: &'static str, program: &Path, record: &Path) -> Self {
         let shell = Shell::of(trial).with_program(program);
-        let mut command = shell.run(&["drill", "mark-worker", "--name", name, "--record"]);
-        let process = command.arg(record).spawn().unwrap();
+        let is_own = program == quorla_tests::trial::program();
+        let shell = if is_own { shell.with_bench() } else { shell };
+        let mut command = shell.run(if is_own { &["mark-worker"] } else { &["drill", "mark-worker"] });
+        let process = command.args(["--name", name, "--record"]).arg(record).spawn().unwrap();
         Self { name, process, _shell: shell }
     }
 }

@@ -5,11 +5,10 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
+use quorla_cli::figures::per_s;
 use quorla_client::clock::Stopwatch;
 use quorla_client::files::Piece;
-
-use crate::fault::Fault;
-use crate::figures::per_s;
+use quorla_commands::fault::Fault;
 
 pub(in crate::bench) const MIB: u64 = 1 << 20;
 const BLOCK_BYTES: usize = 1 << 20;

@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use quorla_cli::bench::submit::tomorrow;
+use quorla_cli::latencies::Latencies;
 use quorla_client::{Client, Options};
+use quorla_commands::fault::Fault;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
-
-use crate::bench::submit::tomorrow;
-use crate::fault::Fault;
-use crate::latencies::Latencies;
 
 const SUBMIT_EVERY: Duration = Duration::from_millis(10);
 const LOOK_EVERY: Duration = Duration::from_millis(20);

@@ -6,14 +6,14 @@
 use std::time::Duration;
 
 use futures::{StreamExt as _, TryStreamExt as _};
+use quorla_cli::bench::submit::tomorrow;
+use quorla_cli::figures::per_s;
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, JobId, ListQuery};
+use quorla_commands::fault::Fault;
 
 use super::IN_FLIGHT;
-use crate::bench::submit::tomorrow;
-use crate::fault::Fault;
-use crate::figures::per_s;
-use crate::local::LocalCluster;
 
 /// With a million jobs, a new cluster does not quite reach its first compaction in these rounds.
 const ROUNDS: u32 = 10;

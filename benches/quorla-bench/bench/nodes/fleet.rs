@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use quorla_client::bounded;
+use quorla_commands::fault::Fault;
 use quorla_node::run::Leases;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::time::timeout;
 
 use super::host::Order;
-use crate::fault::Fault;
 
 /// A longer log is not shown.
 const LOG_BYTES_MAX: usize = 16 << 20;
@@ -87,7 +87,7 @@ impl Host {
     fn start(log: PathBuf) -> Result<Self, Fault> {
         let failed = |error| Fault::other("start a process for light nodes", error);
         let mut command = Command::new(std::env::current_exe().map_err(failed)?);
-        command.args(["bench", "nodes", "--host"]).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command.args(["nodes", "--host"]).stdin(Stdio::piped()).stdout(Stdio::piped());
         // A process group of its own: Ctrl-C stops the benchmark, which kills this process.
         command.stderr(File::create(&log).map_err(failed)?).process_group(0).kill_on_drop(true);
         let mut process = command.spawn().map_err(failed)?;

@@ -1,4 +1,4 @@
-//! A process with light nodes: `quorla bench nodes --host`.
+//! A process with light nodes: `quorla-bench nodes --host`.
 //!
 //! The first line of its standard input is an [`Order`]. It prints a line when all its nodes have their certificates, and starts them
 //! at the next line that it reads. It answers that line and each further one with the [`Leases`] of its nodes. It ends with its input.
@@ -6,17 +6,16 @@
 use std::path::PathBuf;
 
 use futures::{StreamExt as _, TryStreamExt as _, future::select_all, stream};
+use quorla_cli::birth_fault;
+use quorla_cli::open_files;
 use quorla_client::Token;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
 use quorla_node::birth;
 use quorla_node::config::{Config, Sources};
 use quorla_node::run::{Leases, LightNode};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines, Stdin};
-
-use crate::cluster::birth_fault;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::node::open_files;
 
 const ATTEMPT: &str = "run light nodes";
 const JOINS_AT_ONCE: usize = 4;

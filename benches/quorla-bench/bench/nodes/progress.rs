@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::fault::Fault;
+use quorla_commands::fault::Fault;
 
 /// A wait fails if its count has not risen for this long.
 const QUIET_MAX: Duration = Duration::from_secs(120);

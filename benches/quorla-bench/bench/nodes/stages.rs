@@ -4,12 +4,18 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use quorla_cli::bench::measured::Measured;
+use quorla_cli::figures::{Amount, Bound, Figures};
+use quorla_cli::local::{LocalCluster, usage};
+use quorla_cli::results::Results;
 use quorla_client::clock::Stopwatch;
 use quorla_client::limits::POOL_LABEL;
 use quorla_client::{
     ArrayRequest, Client, Constraint, Error, JobId, JobRequest, JobState, JobView, LabelRule, NodeRole, NodeView,
     TaskCounts,
 };
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 use quorla_node::config::{Config, Sources};
 use quorla_node::run::Leases;
 use tokio::time::sleep;
@@ -18,13 +24,7 @@ use super::fleet::Fleet;
 use super::progress::Progress;
 use super::{NodesWorkload, POOL};
 use crate::bench::files::content::{self, MIB};
-use crate::bench::measured::Measured;
 use crate::bench::{files, idle};
-use crate::fault::Fault;
-use crate::figures::{Amount, Bound, Figures};
-use crate::local::{LocalCluster, usage};
-use crate::output::Output;
-use crate::results::Results;
 
 const STAGES: [Stage; 5] = [Stage::Start, Stage::Kills, Stage::Idle, Stage::Tasks, Stage::Files];
 /// Longer than any run.

@@ -4,12 +4,11 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
+use quorla_cli::figures::{Amount, Figures};
 use quorla_client::{AllowedHost, Client, JobRequest};
+use quorla_commands::fault::Fault;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
-
-use crate::fault::Fault;
-use crate::figures::{Amount, Figures};
 
 /// Programs ask for 127.0.0.1 without a proxy.
 const SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);

@@ -10,12 +10,11 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::try_join_all;
 use futures::stream::FuturesUnordered;
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::limits::SUBMIT_MANY_JOBS_MAX;
 use quorla_client::{Client, Error, ErrorCode, JobRequest, Submitted};
-
-use crate::fault::Fault;
-use crate::local::LocalCluster;
+use quorla_commands::fault::Fault;
 
 const CLIENTS: usize = 8;
 /// This number of batches at a time keeps a cluster busy, but does not fill its queue.

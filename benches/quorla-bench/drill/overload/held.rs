@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use quorla_cli::local::LocalCluster;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, JobId, JobRequest, JobState};
+use quorla_commands::fault::Fault;
 
 use super::super::mark::call;
-use crate::fault::Fault;
-use crate::local::LocalCluster;
 
 const PROCESSES: usize = 6;
 const CALLS: usize = 6;

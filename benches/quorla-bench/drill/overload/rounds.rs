@@ -3,13 +3,12 @@
 
 use std::time::Duration;
 
+use quorla_cli::results::has_one_result;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, JobRequest};
+use quorla_commands::fault::Fault;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-
-use crate::fault::Fault;
-use crate::results::has_one_result;
 
 const PAUSE: Duration = Duration::from_millis(25);
 /// Number of consecutive jobs to compare, so that one slow job does not count as an overload.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use quorla_cli::drill::probe::Outages;
+use quorla_commands::output::{Document, Table, span};
 use serde_json::json;
 
-use super::super::probe::Outages;
 use super::super::soak::SoakResults;
-use crate::output::{Document, Table, span};
 
 /// The history of one certificate.
 #[derive(Debug, Default)]

@@ -4,19 +4,19 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use quorla_cli::local::{LocalCluster, NodeProcess};
 use quorla_client::{
     Client, Definition, Files, FilesNameChange, JobId, JobRequest, JobState, Options, Profile, TeamSettings, Token,
     TokenRole,
 };
+use quorla_commands::fault::Fault;
+use quorla_commands::token::terms_of;
 use quorla_definitions::read_definition;
 use quorla_http_client::{ProxyUse, client_builder};
 use serde_json::{Value, json};
 
 use super::load::{Kind, must_be, words};
 use super::servers::Provider;
-use crate::fault::Fault;
-use crate::local::{LocalCluster, NodeProcess};
-use crate::token::terms_of;
 
 /// The name of the service, of the file set, and of the permanent team.
 const NAME: &str = "soak";
@@ -63,7 +63,7 @@ impl Features {
         admin.apply_definition(definition(&models)?, None).await?;
         let program = std::env::current_exe().map_err(|error| Fault::other("find this program", error))?;
         let service = json!({
-            "name": NAME, "command": [program.to_string_lossy(), "drill", "echo-server"], "instances": 2,
+            "name": NAME, "command": [program.to_string_lossy(), "echo-server"], "instances": 2,
             "health": {"path": "/"}, "route": {"path": "/"}, "update": {"watch": "1s"},
         });
         let applied = admin.apply_definition(definition(&service)?, None).await?;

@@ -6,15 +6,14 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
+use quorla_cli::latencies::Latencies;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{
     ArrayRequest, Client, FollowFrom, Followed, JobRequest, JobState, ListQuery, Options, OutputStream,
 };
+use quorla_commands::fault::Fault;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-
-use crate::fault::Fault;
-use crate::latencies::Latencies;
 
 const CHATTY_BYTES: usize = 256 * 1_024;
 const ARRAY_ITEMS: usize = 100;

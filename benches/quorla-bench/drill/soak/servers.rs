@@ -8,13 +8,12 @@ use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{any, post};
 use clap::Args;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::whole;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
-
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::number::whole;
 
 #[derive(Debug, Args)]
 pub(crate) struct EchoServer {

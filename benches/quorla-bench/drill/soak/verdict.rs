@@ -1,10 +1,10 @@
 //! The verdict: compares the second quarter of the time, when retention has taken effect, with the last one.
 
+use quorla_commands::output::{Document, Table, span};
 use serde_json::json;
 
 use super::super::sample::{Sample, median, quarter};
 use super::load::SoakResults;
-use crate::output::{Document, Table, span};
 
 /// Tolerated growth between the two quarters in percent ...
 const GROWTH_PERCENT: u64 = 10;

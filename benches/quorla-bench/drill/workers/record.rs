@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use quorla_cli::figures::{Amount, Bound, Figures};
 use quorla_client::{AttemptOutcome, JobId, JobView};
-
-use crate::figures::{Amount, Bound, Figures};
 
 /// The content of the file.
 #[derive(Debug, Default)]

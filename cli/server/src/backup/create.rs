@@ -3,15 +3,15 @@
 use clap::Args;
 use quorla_client::amount::size;
 use quorla_client::clock::Stopwatch;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::{Document, Output, Table, printed, span};
+use quorla_commands::session::Session;
 use quorla_node::backup::{BackupRetention, Created, Pruned, RemoteCopy};
 use quorla_node::clock::SystemClock;
 
 use super::{BackupTargetFlags, fault, summary};
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::number::between;
-use crate::output::{Document, Output, Table, printed, span};
-use crate::session::Session;
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla backup create /mnt/backup --key backup.key --keep 14\n  \
     quorla backup create s3://backups/quorla --key backup.key\n\n\

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::Args;
 use quorla_client::clock::Stopwatch;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Document, Output, Table, ago, date, printed, span};
 use quorla_node::backup::restore::{DrillResult, FormerCluster, Restored, Signer};
 use quorla_node::clock::SystemClock;
 use quorla_node::config::KeySource;
 
 use super::{BackupSelector, fault};
 use crate::configured::Configured;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::{Document, Output, Table, ago, date, printed, span};
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla backup restore /mnt/backup --key backup.key --config cluster.toml\n  \
     quorla backup restore s3://backups/quorla --key backup.key --config cluster.toml --wrapping-key wrapping-0123456789abcdef.key\n\n\

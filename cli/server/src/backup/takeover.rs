@@ -6,14 +6,14 @@ use std::process::Command;
 
 use clap::Args;
 use quorla_client::amount::size;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::whole;
+use quorla_commands::output::{Document, Output, Table, date, printed};
 use quorla_node::backup::restore::FormerCluster;
 
 use super::restore::{self, Restore, age};
 use super::{BackupSelector, fault, summary};
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::number::whole;
-use crate::output::{Document, Output, Table, date, printed};
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla backup take-over s3://backups/quorla --key backup.key --dry-run\n  \
     quorla backup take-over s3://backups/quorla --key backup.key --config cluster.toml --wrapping-key wrapping-0123456789abcdef.key --start\n\n\

@@ -5,8 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
-
-use crate::fault::Fault;
+use quorla_commands::fault::Fault;
 
 const BLOCK: [u8; 4096] = [0x5a; 4096];
 

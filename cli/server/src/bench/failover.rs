@@ -3,16 +3,17 @@
 
 use std::time::Duration;
 
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Output, span};
+
 use super::load::{Load, Shape};
 use super::measured::Measured;
 use super::submit::{jobs_left, report, submit, tomorrow};
 use super::takeover;
-use crate::drill::Probe;
-use crate::fault::Fault;
+use crate::drill::probe::Probe;
 use crate::figures::{Amount, Bound};
 use crate::latencies::Latencies;
 use crate::local::LocalCluster;
-use crate::output::{Output, span};
 
 /// Pause between the recovery of the cluster and the next kill.
 const SETTLES: Duration = Duration::from_secs(2);

@@ -2,53 +2,47 @@
 //! the floor, because machines differ and may be shared.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
-use super::{disk, files, spawn};
-use crate::fault::Fault;
-use crate::output::Output;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 
-const LASTS: Duration = Duration::from_secs(2);
+use super::disk;
+
+/// How long to repeat an operation that has no size of its own.
+pub const LASTS: Duration = Duration::from_secs(2);
 
 /// The basic operation that a workload depends on.
-#[derive(Clone, Debug)]
-pub(super) enum Floor {
-    /// Synced appends on the cluster's disk: everything that is accepted is synced there.
-    Fdatasync(PathBuf),
-    /// Starting `/bin/true`.
-    Spawn,
-    /// Hashing, writing and syncing copies of a large file on the cluster's disk.
-    Copies { directory: PathBuf, mebibytes: u64, copies: u8 },
+pub struct Floor {
+    /// The name in JSON.
+    pub(super) name: &'static str,
+    /// The description in tables.
+    pub(super) words: &'static str,
+    measure: Arc<dyn Fn() -> Result<f64, Fault> + Send + Sync>,
 }
 
 impl Floor {
-    /// The name in JSON.
-    pub(super) const fn name(&self) -> &'static str {
-        match self {
-            Self::Fdatasync(_) => "fdatasync",
-            Self::Spawn => "spawn",
-            Self::Copies { .. } => "copies",
-        }
+    /// `measure` returns the operations per second, and may block.
+    pub fn new(
+        name: &'static str,
+        words: &'static str,
+        measure: impl Fn() -> Result<f64, Fault> + Send + Sync + 'static,
+    ) -> Self {
+        Self { name, words, measure: Arc::new(measure) }
     }
 
-    /// The description in tables.
-    pub(super) const fn words(&self) -> &'static str {
-        match self {
-            Self::Fdatasync(_) => "without a cluster: appends of 4 KiB with fdatasync",
-            Self::Spawn => "without a cluster: /bin/true in two threads",
-            Self::Copies { .. } => "without a cluster: hash, write and sync a copy for each voter",
-        }
+    /// Synced appends in a directory on the cluster's disk: everything that is accepted is synced there.
+    pub fn fdatasync(directory: PathBuf) -> Self {
+        let words = "without a cluster: appends of 4 KiB with fdatasync";
+        Self::new("fdatasync", words, move || disk::measure(&directory, LASTS).map(f64::from))
     }
 
     /// Measures how many operations the machine does per second now.
     pub(super) async fn per_s(&self, output: &Output) -> Result<f64, Fault> {
-        output.say(format!("measuring the machine without the cluster: {}", self.name()));
-        let floor = self.clone();
-        let measured = tokio::task::spawn_blocking(move || match floor {
-            Self::Fdatasync(directory) => disk::measure(&directory, LASTS).map(f64::from),
-            Self::Spawn => spawn::measure(LASTS),
-            Self::Copies { directory, mebibytes, copies } => files::content::floor(&directory, mebibytes, copies),
-        });
+        output.say(format!("measuring the machine without the cluster: {}", self.name));
+        let measure = Arc::clone(&self.measure);
+        let measured = tokio::task::spawn_blocking(move || measure());
         measured.await.map_err(|error| Fault::other("measure the machine", error))?
     }
 }

@@ -10,13 +10,13 @@ use std::time::Duration;
 use clap::Args;
 use quorla_client::clock::Stopwatch;
 use quorla_client::limits::REQUESTS_IN_FLIGHT_MAX;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::between;
+use quorla_commands::output::Output;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
 
 use super::seen::LoadResults;
-use crate::fault::Fault;
-use crate::number::between;
-use crate::output::Output;
 
 const WARM_UP: Duration = Duration::from_secs(1);
 const IN_FLIGHT_DEFAULT: u32 = 64;
@@ -24,7 +24,7 @@ const SECONDS_DEFAULT: u32 = 10;
 
 /// Kind, rate and duration of the load.
 #[derive(Clone, Copy, Debug, Args)]
-pub(super) struct Pacing {
+pub struct Pacing {
     /// Closed loop: this many requests in flight, each replaced by a new one when it is answered [default: 64]
     #[arg(long, value_name = "N", conflicts_with = "rate", value_parser = between::<u32>(1, 4096))]
     in_flight: Option<u32>,
@@ -39,7 +39,7 @@ pub(super) struct Pacing {
 
 /// The kind of load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Shape {
+pub enum Shape {
     /// A closed loop with this number of callers.
     Closed(u32),
     /// An open loop with this number of calls per second.
@@ -47,7 +47,7 @@ pub(super) enum Shape {
 }
 
 /// The result of a call: the duration of the part that is measured separately, if there is one.
-pub(super) type LoadCallResult = Result<Option<Duration>, Fault>;
+pub type LoadCallResult = Result<Option<Duration>, Fault>;
 
 /// Load that runs until it is stopped or has no calls left. Dropping it ends it at once.
 pub(super) struct Load {
@@ -64,22 +64,23 @@ struct LoadState {
 }
 
 impl Pacing {
-    pub(super) fn shape(&self) -> Shape {
+    /// The selected kind of load, or else a closed loop.
+    pub fn shape(&self) -> Shape {
         self.rate.map_or(Shape::Closed(self.in_flight.unwrap_or(IN_FLIGHT_DEFAULT)), Shape::Open)
     }
 
     /// Whether the user selected the kind of load.
-    pub(super) const fn is_chosen(&self) -> bool {
+    pub const fn is_chosen(&self) -> bool {
         self.in_flight.is_some() || self.rate.is_some()
     }
 
     /// Whether the user selected the duration.
-    pub(super) const fn has_seconds(&self) -> bool {
+    pub const fn has_seconds(&self) -> bool {
         self.seconds.is_some()
     }
 
     /// Says how long the load will take, and runs it after one second of warm-up.
-    pub(super) async fn run<F, C>(&self, output: &Output, call: F) -> Result<LoadResults, Fault>
+    pub async fn run<F, C>(&self, output: &Output, call: F) -> Result<LoadResults, Fault>
     where
         F: Fn() -> C + Clone + Send + Sync + 'static,
         C: Future<Output = LoadCallResult> + Send + 'static,

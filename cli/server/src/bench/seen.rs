@@ -2,20 +2,22 @@
 
 use std::time::Duration;
 
+use quorla_commands::fault::Fault;
+
 use super::load::{LoadCallResult, Shape};
 use super::measured::Measured;
-use crate::fault::Fault;
 use crate::figures::{Amount, Bound};
 use crate::latencies::Latencies;
 
 /// The results of all calls so far.
-pub(super) struct LoadResults {
+pub struct LoadResults {
     shape: Shape,
     /// Durations of whole calls.
-    pub(super) whole: Latencies,
+    pub whole: Latencies,
     /// Durations of the parts that are measured separately.
-    pub(super) part: Latencies,
-    pub(super) elapsed: Duration,
+    pub part: Latencies,
+    /// How long the load has run.
+    pub elapsed: Duration,
     /// How many more calls the limit of the load would have allowed.
     pub(super) calls_left: u64,
     failed: u64,
@@ -58,7 +60,7 @@ impl LoadResults {
     }
 
     /// The rate and the failures. With failures, the results do not count as a measurement.
-    pub(super) fn measured(&self, workload: &'static str, things: &'static str) -> Measured {
+    pub fn measured(&self, workload: &'static str, things: &'static str) -> Measured {
         let mut measured = Measured::new(workload, things, self.whole.count() - self.not_begun, self.elapsed);
         let figures = &mut measured.figures;
         match self.shape {

@@ -2,13 +2,13 @@
 
 use quorla_client::limits::LIVE_JOBS_MAX;
 use quorla_client::{Client, JobRequest};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 
 use super::load::{LoadCallResult, Pacing};
 use super::measured::Measured;
 use super::seen::LoadResults;
-use crate::fault::Fault;
 use crate::local::LocalCluster;
-use crate::output::Output;
 
 const TOMORROW_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -45,7 +45,7 @@ pub(super) fn report(workload: &'static str, seen: &LoadResults, has_result: boo
 }
 
 /// A job that is delayed until tomorrow, so that only submitting is measured.
-pub(super) fn tomorrow(client: &Client) -> JobRequest {
+pub fn tomorrow(client: &Client) -> JobRequest {
     let mut job = JobRequest::new(["true"]).name("bench").queue("bench");
     job.not_before_ms = Some(client.server_ms().saturating_add(TOMORROW_MS));
     job

@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, FollowFrom, Followed, JobId, JobRequest, JobState};
+use quorla_commands::fault::Fault;
 
-use crate::fault::Fault;
 use crate::local::LocalCluster;
 
 /// The first attempt sleeps until its node is killed.

@@ -3,15 +3,15 @@
 use std::io::IsTerminal as _;
 
 use clap::Args;
+use quorla_commands::confirm::confirm;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Document, Output, Table, printed};
 use quorla_node::birth::{BirthError, make_cluster};
 use quorla_node::config::Config;
 use serde_json::json;
 
 use crate::configured::Configured;
-use crate::confirm::confirm;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::{Document, Output, Table, printed};
 
 pub(super) const EXAMPLES: &str = "Example:\n  quorla cluster init --config cluster.toml\n  \
     quorla node start --config cluster.toml\n  quorla login TOKEN\n\n\
@@ -66,7 +66,7 @@ fn is_meant(config: &Config, output: &Output) -> Result<bool, Fault> {
 }
 
 /// Why the keys of a node can't be created, and what to do.
-pub(crate) fn birth_fault(error: BirthError) -> Fault {
+pub fn birth_fault(error: BirthError) -> Fault {
     let exit = match &error {
         BirthError::HasKeys { .. }
         | BirthError::DirectoryInUse { .. }

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 use quorla_client::clock::Stopwatch;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Document, Output, Table, ago, date, json, span};
 use quorla_node::clock::SystemClock;
 use quorla_node::recovery::{Findings, Recovered, Recovery, RecoveryError, VoterState, finish_interrupted};
 
 use crate::configured::Configured;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::{Document, Output, Table, ago, date, json, span};
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla cluster recover --config cluster.toml\n  \
     quorla cluster recover --config cluster.toml --copy /mnt/disk-of-n2/data\n  \

@@ -2,14 +2,14 @@
 
 use clap::Args;
 use quorla_client::{Client, Entry, Error, Options, TokenRole, TokenTerms};
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
+use quorla_commands::token::{TokenToPrint, print, terms_of};
 use quorla_node::config::Config;
 
 use crate::configured::Configured;
-use crate::exit::Exit;
-use crate::fault::Fault;
 use crate::local::{Ready, credentials};
-use crate::output::Output;
-use crate::token::{TokenToPrint, print, terms_of};
 
 pub(super) const EXAMPLES: &str = "Example:\n  quorla cluster reset-admin-token --config cluster.toml\n\n\
     Run it on the machine of a running node that holds the ledger, as a user who may read the node's keys. The old \

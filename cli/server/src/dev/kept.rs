@@ -5,15 +5,15 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
+use quorla_commands::dev::GATEWAY_OFFSET;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::login::write_private;
+use quorla_commands::output::Output;
 use quorla_node::config::Config;
 use serde::{Deserialize, Serialize};
 
-use super::GATEWAY_OFFSET;
-use crate::exit::Exit;
-use crate::fault::Fault;
 use crate::local::Ports;
-use crate::login::write_private;
-use crate::output::Output;
 
 /// The flags of a run. `None` is a flag that was not given.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

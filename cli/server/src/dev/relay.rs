@@ -6,9 +6,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 use std::time::Duration;
 
+use quorla_commands::fault::Fault;
 use tokio::net::{TcpListener, TcpStream};
-
-use crate::fault::Fault;
 
 /// The pause after a failed accept. The process lacks a resource then, so an immediate retry would fail too.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

@@ -5,13 +5,13 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
+use quorla_commands::doctor::Finding;
 use quorla_node::config::{Config, TEAM_UIDS_FROM_DEFAULT};
 use quorla_processes::{
     agent::WORK_MODE,
     separation::{Separation, SeparationSettings},
 };
 
-use super::finding::Finding;
 use super::machine::open_files;
 use crate::local::NodeEnvironment;
 

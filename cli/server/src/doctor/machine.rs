@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::finding::Finding;
+use quorla_commands::doctor::Finding;
 
 /// Socket buffer size that a node requests, for each direction.
 const SOCKET_BUFFER_BYTES: u64 = 4 << 20;
@@ -60,8 +60,8 @@ fn kernel(release: &str) -> Finding {
 
 #[cfg(test)]
 mod tests {
-    use super::super::finding::State;
     use super::*;
+    use quorla_commands::doctor::State;
 
     #[test]
     fn each_bound_is_told_from_both_sides() {

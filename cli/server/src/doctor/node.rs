@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
 use quorla_client::clock::wall_ms;
+use quorla_commands::doctor::{Finding, MIXED_UP, PUT_BACK};
+use quorla_commands::output::span;
 use quorla_node::config::{Config, Sources};
 use quorla_node::guard;
 use quorla_node::identity::Credentials;
@@ -15,12 +17,9 @@ use quorla_node::run::{Misplaced, misplaced};
 use serde_json::Value;
 
 use super::environment;
-use super::finding::Finding;
-use super::{MIXED_UP, PUT_BACK};
 use crate::bench::measure_disk;
 use crate::config::{UnusableKey, unusable_keys};
 use crate::local::{NodeEnvironment, Ready};
-use crate::output::span;
 
 /// Appends with fdatasync per second, below which the cluster is slow: each accepted batch of jobs waits for one.
 const SYNCS_PER_S_MIN: u64 = 200;
@@ -209,8 +208,8 @@ fn life(not_after_s: i64, life: Duration, now_s: i64) -> Finding {
 
 #[cfg(test)]
 mod tests {
-    use super::super::finding::State;
     use super::*;
+    use quorla_commands::doctor::State;
 
     #[test]
     fn certificates_are_told_by_what_is_left() {

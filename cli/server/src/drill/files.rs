@@ -4,10 +4,9 @@ use std::fs;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
 use sha2::{Digest as _, Sha256};
-
-use crate::exit::Exit;
-use crate::fault::Fault;
 
 /// Directories whose files do not change while a drill runs.
 const PLACES: &[&str] =

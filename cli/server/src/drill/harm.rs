@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, NodeDetail, NodeState};
+use quorla_commands::fault::Fault;
 
 use super::kill::Killed;
 use super::target::Target;
-use crate::fault::Fault;
 
 /// Longer than any lease of a cluster that is used for a drill.
 const PATIENCE: Duration = Duration::from_secs(120);

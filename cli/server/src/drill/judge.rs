@@ -2,10 +2,10 @@
 
 use futures::StreamExt as _;
 use quorla_client::{AttemptOutcome, Client, Error, JobId, JobState};
+use quorla_commands::fault::Fault;
 
 use super::files::Hashed;
 use super::load::Load;
-use crate::fault::Fault;
 
 const READS_IN_FLIGHT: usize = 64;
 const TOLD_MAX: usize = 10;

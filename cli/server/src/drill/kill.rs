@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, NodeRole, NodeView};
+use quorla_commands::fault::Fault;
 
 use super::harm::Harm;
 use super::progress::Progress;
 use super::target::Target;
-use crate::fault::Fault;
 
 /// The failure happens when at least this percentage of the jobs has ended ...
 const ENDED_PERCENT_MIN: u32 = 10;

@@ -2,10 +2,10 @@
 
 use futures::StreamExt as _;
 use quorla_client::{Client, Error, JobId, JobRequest};
+use quorla_commands::fault::Fault;
 
 use super::files::Hashed;
 use super::progress::Progress;
-use crate::fault::Fault;
 
 const WAITS_IN_FLIGHT: usize = 512;
 const ATTEMPTS_MAX: u32 = 5;

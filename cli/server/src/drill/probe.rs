@@ -8,34 +8,37 @@ use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, Error, JobRequest};
+use quorla_commands::fault::Fault;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-
-use crate::fault::Fault;
 
 const PAUSE: Duration = Duration::from_millis(10);
 const TOMORROW_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The measurements.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Outages {
-    pub(crate) longest_ms: u64,
-    pub(crate) accepted: u32,
+pub struct Outages {
+    /// The longest time that a submit has waited.
+    pub longest_ms: u64,
+    /// How many submits were accepted.
+    pub accepted: u32,
 }
 
 /// Submits until it is stopped.
-pub(crate) struct Probe {
+pub struct Probe {
     task: JoinHandle<Result<Outages, Error>>,
     stop: watch::Sender<bool>,
 }
 
 impl Probe {
-    pub(crate) fn start(client: Client) -> Self {
+    /// Begins to submit with this client.
+    pub fn start(client: Client) -> Self {
         let (stop, stopped) = watch::channel(false);
         Self { task: tokio::spawn(probe(client, stopped)), stop }
     }
 
-    pub(crate) async fn stop(self) -> Result<Outages, Fault> {
+    /// Waits for the last submit, and returns the measurements.
+    pub async fn stop(self) -> Result<Outages, Fault> {
         self.stop.send_replace(true);
         Ok(self.task.await.map_err(|error| Fault::other("probe the cluster", error))??)
     }

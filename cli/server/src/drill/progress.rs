@@ -4,13 +4,13 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
+use quorla_commands::output::Output;
 use tokio::sync::watch;
-
-use crate::output::Output;
 
 const REDRAW_EVERY: Duration = Duration::from_millis(120);
 
-pub(super) struct Progress {
+/// The progress of a drill.
+pub struct Progress {
     total: u32,
     ended: AtomicU32,
     first_half_over: AtomicBool,
@@ -20,7 +20,8 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    pub(super) fn new(total: u32, output: &Output) -> Self {
+    /// None of `total` jobs has ended yet.
+    pub fn new(total: u32, output: &Output) -> Self {
         let bar = output.draws_progress().then(|| bar(total));
         Self {
             total,
@@ -32,7 +33,8 @@ impl Progress {
         }
     }
 
-    pub(super) fn step(&self, text: &str) {
+    /// Shows what the drill does now.
+    pub fn step(&self, text: &str) {
         match &self.bar {
             Some(bar) => bar.set_message(text.to_owned()),
             None => self.output.say(text),
@@ -40,7 +42,7 @@ impl Progress {
     }
 
     /// Counts one ended job.
-    pub(super) fn ended(&self) {
+    pub fn ended(&self) {
         self.ended.fetch_add(1, Ordering::Relaxed);
         if let Some(bar) = &self.bar {
             bar.inc(1);
@@ -48,7 +50,7 @@ impl Progress {
     }
 
     /// The number of ended jobs, and of all jobs.
-    pub(super) fn count(&self) -> (u32, u32) {
+    pub fn count(&self) -> (u32, u32) {
         (self.ended.load(Ordering::Relaxed), self.total)
     }
 
@@ -73,7 +75,8 @@ impl Progress {
         self.killed.subscribe().wait_for(|over| *over).await.ok();
     }
 
-    pub(super) fn finish(&self) {
+    /// Removes the bar.
+    pub fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }

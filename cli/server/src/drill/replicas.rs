@@ -1,15 +1,15 @@
 //! Checks that all replicas are equal: compares their content hashes at one applied index (I13).
 
 use quorla_client::{Client, ContentHash, Options};
+use quorla_commands::fault::Fault;
 
 use super::target::Target;
-use crate::fault::Fault;
 use crate::local::LocalCluster;
 
 const HASH_TIMEOUT_MS: u64 = 30_000;
 
 /// Connection options for each node of a cluster that this process started.
-pub(super) fn of(cluster: &LocalCluster) -> Vec<Options> {
+pub fn of(cluster: &LocalCluster) -> Vec<Options> {
     cluster.addresses().into_iter().map(|address| cluster.options().pinned_to(address)).collect()
 }
 
@@ -25,7 +25,7 @@ pub(super) fn of_target(target: &Target<'_>) -> Result<Vec<Options>, Fault> {
 }
 
 /// Asks each replica for its hash.
-pub(super) async fn content_hashes(client: &Client, replicas: Vec<Options>) -> Result<Vec<ContentHash>, Fault> {
+pub async fn content_hashes(client: &Client, replicas: Vec<Options>) -> Result<Vec<ContentHash>, Fault> {
     let index = client.mark_content_hash().await?;
     let mut hashes = Vec::new();
     for options in replicas {
@@ -36,6 +36,6 @@ pub(super) async fn content_hashes(client: &Client, replicas: Vec<Options>) -> R
 }
 
 /// Number of replicas with the same hash and index as the first one.
-pub(super) fn equal(hashes: &[ContentHash]) -> usize {
+pub fn equal(hashes: &[ContentHash]) -> usize {
     hashes.iter().filter(|hash| (hash.index, &hash.hash) == (hashes[0].index, &hashes[0].hash)).count()
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Options, Profile, profile::DEV_PROFILE};
+use quorla_commands::fault::Fault;
+use quorla_commands::output::Output;
 use rustix::process::Signal;
 
 use super::harm::Harm;
-use crate::fault::Fault;
 use crate::local::{CUT_OFF, Control, LocalCluster};
-use crate::output::Output;
 
 const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);

@@ -1,6 +1,7 @@
 //! The verdict: compares results with what they must be, and times with their goals.
 
 use quorla_client::ContentHash;
+use quorla_commands::output::{Document, Table, span};
 use serde_json::json;
 
 use super::judge::JobsVerdict;
@@ -8,7 +9,6 @@ use super::kill::Killed;
 use super::probe::Outages;
 use super::replicas::equal;
 use crate::figures::COLUMNS;
-use crate::output::{Document, Table, span};
 
 /// Goal for the longest outage of submits at normal load ...
 const OUTAGE_MS_GOAL: u64 = 3_000;

@@ -7,6 +7,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use quorla_client::clock::Stopwatch;
 use quorla_client::{Client, Options, Profile};
+use quorla_commands::fault::Fault;
 
 use super::distance::Distance;
 use super::frozen::Frozen;
@@ -17,7 +18,6 @@ use super::ready::Ready;
 use super::root::Root;
 use super::settings::{Settings, has_all_voters};
 use super::watch::Watch;
-use crate::fault::Fault;
 
 const FORMED_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
@@ -88,7 +88,7 @@ impl LocalCluster {
 
     /// Starts an empty cluster with the same settings in a new subdirectory. Its files are removed only with this cluster's,
     /// because removing them would slow the disk down. This cluster's watch also notices a crash in the new one.
-    pub(crate) async fn start_another(&self) -> Result<Self, Fault> {
+    pub async fn start_another(&self) -> Result<Self, Fault> {
         let directory = tempfile::Builder::new().prefix("new-").tempdir_in(self.directory());
         let directory = directory.map_err(|error| Fault::other("create a directory for a new cluster", error))?;
         let settings = Settings { directory: Some(directory.keep()), ..self.settings.clone() };
@@ -102,7 +102,7 @@ impl LocalCluster {
     }
 
     /// Freezes all nodes until the result is dropped.
-    pub(crate) fn freeze(&self) -> Result<Frozen<'_>, Fault> {
+    pub fn freeze(&self) -> Result<Frozen<'_>, Fault> {
         Frozen::new(&self.nodes)
     }
 
@@ -342,7 +342,7 @@ impl LocalCluster {
     }
 
     /// Kills the leader as a power cut would, and restarts it. Returns its name when it is ready.
-    pub(crate) async fn replace_leader(&mut self) -> Result<String, Fault> {
+    pub async fn replace_leader(&mut self) -> Result<String, Fault> {
         let leader = self.leader().await?;
         self.node(leader).kill().await?;
         self.restart(leader).await?;

@@ -6,11 +6,11 @@
 use std::path::{Path, PathBuf};
 
 use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
+use quorla_commands::fault::Fault;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize};
 
 use super::ready::Ready;
-use crate::fault::Fault;
 
 /// The processes of a dev cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,12 @@
 //! Keeps node processes frozen (SIGSTOP) for a while.
 
+use quorla_commands::fault::Fault;
+
 use super::process::NodeProcess;
-use crate::fault::Fault;
 
 /// Frozen nodes. Dropping this resumes them.
 #[must_use]
-pub(crate) struct Frozen<'n>(&'n [NodeProcess]);
+pub struct Frozen<'n>(&'n [NodeProcess]);
 
 impl<'n> Frozen<'n> {
     pub(super) fn new(nodes: &'n [NodeProcess]) -> Result<Self, Fault> {

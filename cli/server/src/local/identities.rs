@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use quorla_client::clock::wall_ms;
 use quorla_client::{Credentials, Pem};
+use quorla_commands::dev::NODES_MAX;
+use quorla_commands::fault::Fault;
 use quorla_node::directories::claim_local;
 use quorla_node::identity::{CERTIFICATE_LIFE, KeyFiles, write_dev_cluster_for};
 
 use super::settings::Settings;
-use crate::dev::NODES_MAX;
-use crate::fault::Fault;
 
 const CLIENT: &str = "dev-client";
 

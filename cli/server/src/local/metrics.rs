@@ -1,19 +1,19 @@
 //! Reads the metrics of a local node.
 
+use quorla_commands::fault::Fault;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::process::NodeProcess;
-use crate::fault::Fault;
 
 impl NodeProcess {
     /// The response to `GET /metrics`, with its headers.
-    pub(crate) async fn metrics(&self) -> Result<String, Fault> {
+    pub async fn metrics(&self) -> Result<String, Fault> {
         let address = &self.ready().ok_or_else(|| self.no_metrics("it is not ready".to_owned()))?.http;
         request(address).await.map_err(|error| self.no_metrics(error.to_string()))
     }
 
     /// The value of a counter without labels.
-    pub(crate) async fn counter(&self, name: &str) -> Result<u64, Fault> {
+    pub async fn counter(&self, name: &str) -> Result<u64, Fault> {
         let page = self.metrics().await?;
         let count = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok());
         count.ok_or_else(|| self.no_metrics(format!("they lack {name}")))

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
 use quorla_client::clock::Stopwatch;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
 use quorla_node::config::Config;
 use quorla_node::run::accept_copy;
 use rustix::io::retry_on_intr;
@@ -17,8 +19,6 @@ use tokio::process::{Child, Command};
 
 use super::ready::Ready;
 use super::watch::{Watch, WatchedNode};
-use crate::exit::Exit;
-use crate::fault::Fault;
 
 /// The signal that isolates a node of a local cluster from the other nodes for a while.
 pub const CUT_OFF: Signal = Signal::USR1;
@@ -103,7 +103,7 @@ impl NodeProcess {
     }
 
     /// Its process id, or an error if it does not run.
-    pub(crate) fn running_pid(&self) -> Result<u32, Fault> {
+    pub fn running_pid(&self) -> Result<u32, Fault> {
         let ended = || {
             let fault = Fault::new(Exit::OTHER, "node_ended", format!("look at the node {}: it has ended", self.name));
             self.watch.with_log(fault, &self.log)

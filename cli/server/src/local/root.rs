@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use quorla_commands::fault::Fault;
 use tempfile::TempDir;
-
-use crate::fault::Fault;
 
 /// A cluster's directory. A temporary one is removed on drop.
 #[derive(Debug)]

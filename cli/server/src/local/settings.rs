@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use quorla_client::NodeRole;
 use quorla_client::limits::VOTERS_MAX;
+use quorla_commands::fault::Fault;
 use quorla_node::config::{Config, Origin, ProblemCode, Sources};
-
-use crate::fault::Fault;
 
 /// The settings of a local cluster.
 #[derive(Clone, Debug)]

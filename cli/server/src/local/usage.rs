@@ -12,7 +12,7 @@ const BLOCK_BYTES: u64 = 512;
 const TICKS_PER_S: u64 = 100;
 
 /// Resident memory of a node and its warden. The warden is its only child process; jobs are children of the warden.
-pub(crate) fn resident_bytes(pid: u32) -> io::Result<u64> {
+pub fn resident_bytes(pid: u32) -> io::Result<u64> {
     let children = fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).unwrap_or_default();
     let children = children.split_whitespace().filter_map(|child| child.parse().ok());
     // A child that has just ended uses nothing.
@@ -27,13 +27,14 @@ fn resident_bytes_of_one(pid: u32) -> io::Result<u64> {
     Ok(kib.and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0) * 1_024)
 }
 
-pub(crate) fn open_files(pid: u32) -> io::Result<u64> {
+/// Number of files that a process has open.
+pub fn open_files(pid: u32) -> io::Result<u64> {
     let count = fs::read_dir(format!("/proc/{pid}/fd"))?.count();
     Ok(u64::try_from(count).unwrap_or(u64::MAX))
 }
 
 /// Size of all files in a directory. Files that disappear meanwhile do not count.
-pub(crate) fn disk_bytes(directory: &Path) -> io::Result<u64> {
+pub fn disk_bytes(directory: &Path) -> io::Result<u64> {
     let mut bytes = 0;
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
@@ -47,7 +48,7 @@ pub(crate) fn disk_bytes(directory: &Path) -> io::Result<u64> {
 }
 
 /// CPU time of a process since its start, in user mode and in the kernel.
-pub(crate) fn processor_time(pid: u32) -> io::Result<Duration> {
+pub fn processor_time(pid: u32) -> io::Result<Duration> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
     // The name of the program is in parentheses, and may contain any character.
     let fields = stat.rsplit_once(')').map_or("", |(_, fields)| fields);

@@ -8,10 +8,9 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
-
-use crate::exit::Exit;
-use crate::fault::Fault;
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 const LOG_LINES_TOLD: usize = 12;

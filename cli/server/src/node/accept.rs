@@ -1,13 +1,13 @@
 //! `quorla node accept-copy`: an operator confirms that the original of a copied data directory is gone.
 
 use clap::Args;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Document, Output, Table};
 use quorla_node::run::accept_copy;
 
 use super::start;
 use crate::configured::Configured;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::{Document, Output, Table};
 
 pub(super) const EXAMPLES: &str = "Example:\n  quorla node accept-copy --config cluster.toml\n\n\
     Use this for a data directory that was copied to another disk or machine while its node was stopped. By default a \

@@ -9,12 +9,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use quorla_client::bounded;
+use quorla_commands::fault::Fault;
+use quorla_commands::stop::{Stop, listen};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use tokio::signal::unix::{Signal, SignalKind};
 use tokio::time::{Instant, sleep_until};
-
-use crate::fault::Fault;
-use crate::stop::{Stop, listen};
 
 /// The node holds a lock on this file while it accepts notices.
 pub(super) const LOCK_FILE: &str = "stop.lock";

@@ -14,7 +14,7 @@ pub(crate) fn limit() -> Option<u64> {
 }
 
 /// Must be called before the node starts, because its databases and its HTTP server read the limit only once.
-pub(crate) fn raise() {
+pub fn raise() {
     if let Err(error) = setrlimit(Resource::Nofile, raised(getrlimit(Resource::Nofile))) {
         tracing::warn!(%error, "the limit of open files can't be raised, so a large ledger may be slow");
     }

@@ -2,12 +2,11 @@
 //!
 //! They are handled from the start of the process, also while it reads its configuration or waits to join its cluster.
 
+use quorla_commands::fault::Fault;
+use quorla_commands::stop::listen;
 use quorla_node::log::LogFile;
 use rustix::process::Signal as Number;
 use tokio::signal::unix::{Signal, SignalKind};
-
-use crate::fault::Fault;
-use crate::stop::listen;
 
 /// Some supervisors send the first three on request (`sv 1`, `sv 2`, `sv alarm`). The kernel sends the last one if a
 /// file reaches the limit of `ulimit -f`. The write then fails, and the writer handles that.

@@ -7,6 +7,11 @@ use std::{
 
 use clap::Args;
 use quorla_client::Token;
+use quorla_commands::carried;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::number::whole;
+use quorla_commands::stop::{Stop, heard, listen};
 use quorla_node::{
     birth::{self, BirthError},
     config::Config,
@@ -17,16 +22,9 @@ use quorla_processes::agent::WardenCommand;
 use tokio::signal::unix::SignalKind;
 
 use super::{ending::Ending, open_files, signals::Hangups, supervisor};
-use crate::{
-    carried,
-    cluster::birth_fault,
-    configured::Configured,
-    exit::Exit,
-    fault::Fault,
-    local::{CUT_OFF, NodeEnvironment, Ready, die_with_parent},
-    number::whole,
-    stop::{Stop, heard, listen},
-};
+use crate::cluster::birth_fault;
+use crate::configured::Configured;
+use crate::local::{CUT_OFF, NodeEnvironment, Ready, die_with_parent};
 
 #[derive(Debug, Args)]
 pub(crate) struct Start {
@@ -160,8 +158,7 @@ async fn serve(
         }
     }
     config.cluster.seeds.extend(seeds);
-    let options =
-        StartOptions { warden: WardenCommand::this_program(), console: crate::console::on_node::routes, readiness };
+    let options = StartOptions { warden: WardenCommand::this_program(), console: crate::console::routes, readiness };
     let mut node = tokio::select! {
         started = Node::start(config.clone(), options) => started.map_err(fault)?,
         () = stop.asked() => return Ok(Exit::INTERRUPTED),

@@ -10,14 +10,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
+use quorla_commands::exit::Exit;
+use quorla_commands::fault::Fault;
+use quorla_commands::output::{Document, Output, Table, printed};
 use quorla_definitions::value::span_ms;
 use rustix::process::{Flock, FlockType, Signal, fcntl_getlk, kill_process};
 
 use super::ending::{LOCK_FILE, NOTICE_FILE, WITHIN_MAX};
 use crate::configured::Configured;
-use crate::exit::Exit;
-use crate::fault::Fault;
-use crate::output::{Document, Output, Table, printed};
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla node stop --within 2m        a spot machine was told of its end\n  \
     quorla node stop --config cluster.toml\n\n\

@@ -4,13 +4,12 @@
 
 use std::time::Duration;
 
+use quorla_commands::fault::Fault;
 use quorla_node::{
     log::report_to_journal,
     readiness::{Readiness, STOPPING},
 };
 use sd_notify::NotifyState;
-
-use crate::fault::Fault;
 
 const STATUS_EVERY: Duration = Duration::from_millis(500);
 

@@ -3,6 +3,7 @@
 use quorla_client::{ClusterStatus, MemberView, MembersView, NodeDisk, NodeRole, NodeView};
 use serde::Serialize;
 
+use crate::Program;
 use crate::cluster::members::spare_voters;
 
 /// How many entries a voter may lag behind while another one restarts; it catches up within moments.
@@ -18,10 +19,10 @@ pub(super) struct Build {
 
 impl Build {
     /// This program.
-    pub(super) fn own() -> Self {
+    pub(super) fn of(program: &dyn Program) -> Self {
         Self {
-            program: crate::version::program(),
-            command_version: crate::version::command_version(),
+            program: program.version(),
+            command_version: program.command_version(),
             data_format: quorla_client::version::DATA_FORMAT,
         }
     }

@@ -6,10 +6,10 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use quorla_client::{Client, TokenRole, TokenTerms};
+use quorla_commands::fault::Fault;
 use tokio::process::Command;
 
 use super::{target, until};
-use crate::fault::Fault;
 use crate::local::{LocalCluster, NodeProcess};
 
 const NAMES: [&str; 3] = ["west-1", "west-2", "west-3"];

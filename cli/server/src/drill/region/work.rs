@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use quorla_client::{Client, JobId, JobRequest};
+use quorla_commands::fault::Fault;
 
 use super::{LATE_MAX, Region, until};
-use crate::fault::Fault;
 
 const WAITS_IN_FLIGHT: usize = 256;
 /// Runs until the first region is lost. In the second one, it compares the file that it got with the original.

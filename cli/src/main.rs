@@ -1,9 +1,0 @@
-//! The binary `quorla`. All code but the allocator is in the library, so that tests can use it to start clusters.
-
-mod allocator;
-
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    quorla_cli::main()
-}

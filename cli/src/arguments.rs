@@ -59,7 +59,7 @@ const EVERY: &str = "Global options (quorla --help has the details)";
                   quorla drill kill-leader       kill the leader under load, and check that no job is lost\n\n\
                   Defaults of the global options:\n  \
                   --profile   QUORLA_PROFILE, else the cluster that was started or chosen last\n              \
-                  (`quorla dev` while it runs, `quorla login`, `quorla profile use`)\n  \
+                  (`quorla dev`, `quorla login`, `quorla profile use`)\n  \
                   --team      QUORLA_TEAM, else the team of your token\n  \
         --output    QUORLA_OUTPUT, else a table on a terminal, tab-separated in a pipe\n  \
                   --timeout   5s to connect, then 30s for each answer; no limit for commands that wait\n\n\

@@ -130,8 +130,6 @@ impl Signposts {
         let directory = profile::directory();
         let path = written.write(&directory, profile::DEV_PROFILE).map_err(quorla_client::Error::from)?;
         let signposts = Self { token: path.with_extension("token"), profile: path };
-        // Overrides an earlier choice of profile, even if it was made for a dev cluster with the same process id, as
-        // happens in containers.
         Profile::choose(&directory, profile::DEV_PROFILE).map_err(quorla_client::Error::from)?;
         Ok(signposts)
     }

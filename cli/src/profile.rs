@@ -12,8 +12,8 @@ use crate::session::Session;
 
 const LIST_EXAMPLES: &str = "Examples:\n  quorla profile list\n  quorla profile list -o json\n\n\
     Commands use the profile that --profile or QUORLA_PROFILE names, else the token in QUORLA_TOKEN. Without these \
-    they use the cluster that was started or chosen last: by `quorla dev`, while it runs, by `quorla profile use`, or \
-    by `quorla login`.";
+    they use the cluster that was started or chosen last: by `quorla dev`, by `quorla profile use`, or by \
+    `quorla login`. After `quorla dev` has stopped, they fail until you choose a cluster.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProfileCommand {

@@ -1,8 +1,8 @@
 //! Profiles: the addresses of a cluster, and the credentials for it. One small TOML file each, mode 0600.
 //!
 //! They are in `$XDG_STATE_HOME/quorla/profiles` (or `~/.local/state/quorla/profiles`). `quorla dev` writes the profile
-//! `dev`, and removes it when it exits. While it runs, `dev` is the default, unless another profile was chosen since it
-//! started.
+//! `dev`, chooses it as the default, and removes it when it exits. The choice stays, so that later commands fail instead of
+//! going to another cluster.
 
 mod kept;
 
@@ -74,8 +74,8 @@ struct AddressesSpan {
 }
 
 impl Profile {
-    /// Finds the profile, in this order: `QUORLA_PROFILE`; the token in `QUORLA_TOKEN`; the more recent of a running
-    /// `quorla dev` and the chosen profile ([`Profile::choose`]); `default`; and, inside a job, its own cluster
+    /// Finds the profile, in this order: `QUORLA_PROFILE`; the token in `QUORLA_TOKEN`; the chosen profile
+    /// ([`Profile::choose`]); if none was chosen, `dev` or `default`; and, inside a job, its own cluster
     /// ([`Profile::of_job`]). `QUORLA_ADDR` (comma-separated) and `QUORLA_CA_CERT` override its values.
     ///
     /// # Errors
@@ -230,28 +230,27 @@ impl Profile {
 
     fn default_of(directory: &Path) -> Result<(String, Self), SetupError> {
         let read = |name: &str| Self::read(directory, name).map(|profile| (name.to_owned(), profile));
-        let chosen = Self::chosen(directory);
-        match read(DEV_PROFILE) {
-            Ok((name, dev)) => match kept::chosen_since(directory, &dev) {
-                Some(chosen) => read(&chosen),
-                None => Ok((name, dev)),
-            },
-            Err(SetupError::NoProfile { reason }) => match read(chosen.as_deref().unwrap_or(DEFAULT_PROFILE)) {
-                Err(SetupError::NoProfile { .. }) if chosen.is_none() => {
-                    let mut others = Self::names(directory);
-                    let is_left_over = others.iter().any(|name| name == DEV_PROFILE);
-                    others.retain(|name| name != DEV_PROFILE);
-                    let no_dev = if is_left_over { reason.as_str() } else { NO_DEV };
-                    let reason = match others.is_empty() {
-                        true => format!("{no_dev}, and you are not logged in to another cluster"),
-                        false => format!("{no_dev}, and {NONE_CHOSEN}: {}", others.join(", ")),
-                    };
-                    Err(SetupError::NoProfile { reason })
-                }
+        let found = match Self::chosen(directory).as_deref() {
+            Some(DEV_PROFILE) => read(DEV_PROFILE),
+            Some(name) => return read(name),
+            None => match read(DEV_PROFILE) {
+                Err(no_dev @ SetupError::NoProfile { .. }) => match read(DEFAULT_PROFILE) {
+                    Err(SetupError::NoProfile { .. }) => Err(no_dev),
+                    other => other,
+                },
                 other => other,
             },
-            other => other,
-        }
+        };
+        let Err(SetupError::NoProfile { reason }) = found else { return found };
+        let mut others = Self::names(directory);
+        let is_left_over = others.iter().any(|name| name == DEV_PROFILE);
+        others.retain(|name| name != DEV_PROFILE);
+        let no_dev = if is_left_over { reason.as_str() } else { NO_DEV };
+        let reason = match others.is_empty() {
+            true => format!("{no_dev}, and you are not logged in to another cluster"),
+            false => format!("{no_dev}, and {NONE_CHOSEN}: {}", others.join(", ")),
+        };
+        Err(SetupError::NoProfile { reason })
     }
 }
 

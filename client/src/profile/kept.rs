@@ -5,15 +5,11 @@ use std::path::Path;
 
 use quorla_api::bounded::{self, SETTINGS_BYTES_MAX};
 
-use super::{DEV_PROFILE, Profile, path_of, turn};
+use super::{Profile, path_of, turn};
 use crate::error::SetupError;
 
 /// The file beside the profiles that names the chosen one.
 const CHOICE: &str = "chosen";
-/// The file beside it with the process id of the `quorla dev` that ran when the choice was made.
-const BEFORE: &str = "chosen-before";
-/// Stands in that file for a login with the name `dev`, which has no process.
-const NO_PROCESS: u32 = 0;
 
 impl Profile {
     /// The names of all profiles, in order. They are not validated.
@@ -33,28 +29,18 @@ impl Profile {
         Some(name.trim().to_owned()).filter(|name| !name.is_empty())
     }
 
-    /// Makes this profile the default, until a dev cluster is started. Choosing `dev` returns to the dev cluster that
-    /// runs.
+    /// Makes this profile the default, until another is chosen. `quorla dev` chooses its own when it starts.
     ///
     /// # Errors
     /// [`SetupError`] when there is none of that name, or the choice can't be written.
     pub fn choose(directory: &Path, name: &str) -> Result<(), SetupError> {
         Self::read(directory, name)?;
-        let write = |file: &str, text: String| {
-            let path = directory.join(file);
-            std::fs::write(&path, text).map_err(|source| SetupError::Write {
-                what: "the choice of a profile",
-                path,
-                source,
-            })
-        };
-        if name == DEV_PROFILE {
-            return write(BEFORE, String::new());
-        }
-        if let Ok(dev) = Self::read(directory, DEV_PROFILE) {
-            write(BEFORE, dev.pid.unwrap_or(NO_PROCESS).to_string())?;
-        }
-        write(CHOICE, format!("{name}\n"))
+        let path = directory.join(CHOICE);
+        std::fs::write(&path, format!("{name}\n")).map_err(|source| SetupError::Write {
+            what: "the choice of a profile",
+            path,
+            source,
+        })
     }
 
     /// Removes a profile. If it was the chosen one, the choice is cleared.
@@ -78,13 +64,6 @@ impl Profile {
     }
 }
 
-/// The profile that was chosen while this dev cluster ran, if one was.
-pub(super) fn chosen_since(directory: &Path, dev: &Profile) -> Option<String> {
-    let before =
-        bounded::read_text(directory.join(BEFORE), SETTINGS_BYTES_MAX).ok().and_then(|pid| pid.trim().parse().ok());
-    Profile::chosen(directory).filter(|_| before == Some(dev.pid.unwrap_or(NO_PROCESS)))
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::{DEFAULT_PROFILE, DEV_PROFILE};
@@ -105,26 +84,30 @@ mod tests {
         Profile::choose(directory, "staging").unwrap();
         assert_eq!((used().unwrap().as_str(), Profile::names(directory).len()), ("staging", 2));
 
-        let dev = Profile { pid: Some(std::process::id()), ..profile };
-        dev.write(directory, DEV_PROFILE).unwrap();
-        assert_eq!(used().unwrap(), DEV_PROFILE, "it was started later");
-        Profile::choose(directory, "staging").unwrap();
-        assert_eq!(used().unwrap(), "staging", "the latest choice counts");
-        Profile::choose(directory, DEV_PROFILE).unwrap();
-        assert_eq!(used().unwrap(), DEV_PROFILE);
-        Profile::choose(directory, "staging").unwrap();
-        Profile::remove(directory, "staging").unwrap();
-        assert_eq!(used().unwrap(), DEV_PROFILE, "the choice was removed");
-        Profile { pid: None, ..dev.clone() }.write(directory, "staging").unwrap();
-        Profile::choose(directory, "staging").unwrap();
-        Profile { pid: Some(1), ..dev }.write(directory, DEV_PROFILE).unwrap();
-        assert_eq!(used().unwrap(), DEV_PROFILE, "another one was started since");
-        Profile::remove(directory, DEV_PROFILE).unwrap();
         std::fs::remove_file(directory.join("staging.toml")).unwrap();
         assert!(matches!(used(), Err(SetupError::NoProfile { .. })), "another cluster would be a surprise");
 
         assert!(matches!(Profile::remove(directory, "staging"), Err(SetupError::NoProfile { .. })));
         assert_eq!(Profile::names(directory), [DEFAULT_PROFILE]);
+    }
+
+    #[test]
+    fn no_other_cluster_takes_the_place_of_a_dev_cluster_that_has_stopped() {
+        let directory = tempfile::tempdir().unwrap();
+        let directory = directory.path();
+        let used = || Profile::default_of(directory).map(|(name, _)| name);
+        let production = Profile::of_token(Token::draw(false, [7; 32], vec!["192.0.2.1:7".into()], None));
+        production.write(directory, DEFAULT_PROFILE).unwrap();
+        Profile::choose(directory, DEFAULT_PROFILE).unwrap();
+        let dev = Profile { pid: Some(std::process::id()), ..production }.write(directory, DEV_PROFILE).unwrap();
+        Profile::choose(directory, DEV_PROFILE).unwrap();
+        assert_eq!(used().unwrap(), DEV_PROFILE);
+
+        std::fs::remove_file(dev).unwrap();
+        let refusal = used().unwrap_err().to_string();
+        assert!(refusal.ends_with("runs here, and you have chosen none of your profiles: default"), "{refusal}");
+        Profile::choose(directory, DEFAULT_PROFILE).unwrap();
+        assert_eq!(used().unwrap(), DEFAULT_PROFILE);
     }
 
     #[test]

@@ -23,6 +23,7 @@ const CREATE_EXAMPLES: &str = "Examples:\n  quorla token create --name ci --expi
     cluster stores only a digest of it. Tokens of administrators also expire after 24 hours, unless --expires says \
     otherwise; when none is left, `quorla cluster reset-admin-token` creates one.";
 
+const LIFE_MS_DEFAULT: u64 = 24 * 60 * 60 * 1000;
 /// Maximum number of tokens that a message names.
 const NAMED_MAX: usize = 10;
 
@@ -44,13 +45,13 @@ pub(crate) struct Create {
     /// Name of the token in `token list` [default: its role and some random letters]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// How long the token is valid
-    #[arg(long, default_value = "24h", value_parser = span_ms, value_name = "DURATION")]
-    expires: u64,
-    /// What the token permits
-    #[arg(long, value_enum, default_value = "client")]
-    role: Role,
-    /// Revoke and replace the token that has this name; it can't be the one that you are logged in with
+    /// How long the token is valid [default: 24h]
+    #[arg(long, value_parser = span_ms, value_name = "DURATION")]
+    expires: Option<u64>,
+    /// What the token permits [default: client]
+    #[arg(long, value_enum)]
+    role: Option<Role>,
+    /// Revoke the token that has this name, and copy its settings, except those that you give
     #[arg(long, requires = "name")]
     replace: bool,
     /// Person who holds the token, such as an e-mail address; shown instead of the token's name
@@ -105,36 +106,15 @@ pub(crate) async fn run(command: TokenCommand, session: &Session, output: &Outpu
     let Connected { client, profile, .. } = session.connect().await?;
     match command {
         TokenCommand::Create(create) => {
-            let Create {
-                name,
-                expires,
-                role,
-                replace,
-                person,
-                queues,
-                name_prefixes,
-                live_jobs_max,
-                live_bytes_max,
-                files_bytes_max,
-                rate,
-                inputs,
-            } = create;
-            let limits = TokenLimits { queues, name_prefixes, live_jobs_max, live_bytes_max, files_bytes_max, rate };
-            let role = match role {
-                Role::Client => TokenRole::Client,
-                Role::Worker => TokenRole::Worker,
-                Role::Admin => TokenRole::Admin,
-                Role::Viewer => TokenRole::Viewer,
-                Role::Operator => TokenRole::Operator,
-            };
-            let terms = TokenTerms { name, replaces: replace, ..terms_of(role, Some(expires)) };
             // Requested first: after the token is created, nothing may fail before it is shown.
-            let cluster = client.welcome().await?.cluster_id;
-            let before = if replace { client.tokens().await? } else { Vec::new() };
-            let (token, view) = client.create_token_with(terms, TokenOptions { person, limits, inputs }).await?;
-            if let Some(warning) = replacement_warning(&before, &view) {
-                output.say(format!("warning: {warning}"));
-            }
+            let welcome = client.welcome().await?;
+            let former = match create.name.as_deref().filter(|_| create.replace) {
+                Some(name) => Some(to_replace(client.tokens().await?, name, welcome.team.as_deref())?),
+                None => None,
+            };
+            let (terms, options) = create.settings(former);
+            let (token, view) = client.create_token_with(terms, options).await?;
+            let cluster = welcome.cluster_id;
             let made = TokenToPrint { token, view, cluster, profile: Some(profile) };
             print(&made, "its holder logs in with: quorla login TOKEN", output)
         }
@@ -150,33 +130,52 @@ pub(crate) async fn run(command: TokenCommand, session: &Session, output: &Outpu
     }
 }
 
-/// Warns if `--replace` has probably done something else than the user has meant. `before` are the tokens before the change.
-fn replacement_warning(before: &[TokenView], new: &TokenView) -> Option<String> {
-    let team = |token: &TokenView| token.team.clone().unwrap_or_else(|| DEFAULT_TEAM.to_owned());
-    let name = &new.name;
-    let mut namesakes = before.iter().filter(|token| token.name == *name);
-    if let Some(former) = namesakes.clone().find(|token| team(token) == team(new)) {
-        let dropped = not_copied(former, new)?;
-        return Some(format!("--replace copies no settings, and the old token had {dropped}"));
+impl Create {
+    /// The settings of the new token: those of the flags, else those of the token that it replaces, else the defaults.
+    fn settings(self, former: Option<TokenView>) -> (TokenTerms, TokenOptions) {
+        let former_life_ms = former.as_ref().and_then(|it| Some(it.until_ms?.saturating_sub(it.since_ms)));
+        let life_ms = self.expires.or(former_life_ms).unwrap_or(LIFE_MS_DEFAULT);
+        let role = self.role.map(TokenRole::from).or(former.as_ref().map(|it| it.role)).unwrap_or(TokenRole::Client);
+        let (person, inputs, old) = former.map_or_default(|it| (it.person, it.inputs, it.limits));
+        let given_or = |given: Vec<String>, old| if given.is_empty() { old } else { given };
+        let limits = TokenLimits {
+            queues: given_or(self.queues, old.queues),
+            name_prefixes: given_or(self.name_prefixes, old.name_prefixes),
+            live_jobs_max: self.live_jobs_max.or(old.live_jobs_max),
+            live_bytes_max: self.live_bytes_max.or(old.live_bytes_max),
+            files_bytes_max: self.files_bytes_max.or(old.files_bytes_max),
+            rate: self.rate.or(old.rate),
+        };
+        let terms = TokenTerms { name: self.name, role, life_ms: Some(life_ms), replaces: self.replace };
+        (terms, TokenOptions { person: self.person.or(person), limits, inputs: self.inputs || inputs })
     }
-    let other = team(namesakes.next()?);
-    Some(format!(
-        "no token was replaced, and the token {name} of the team {other} stays valid; to replace it, add --team {other}"
-    ))
 }
 
-/// The settings of a replaced token that its successor lacks, in words.
-fn not_copied(former: &TokenView, new: &TokenView) -> Option<String> {
-    let has_lost_limits = !former.limits.is_empty() && former.limits != new.limits;
-    let settings = [
-        (former.role != new.role).then(|| format!("the role {}", former.role)),
-        former.team.as_ref().filter(|_| former.team != new.team).map(|team| format!("--team {team}")),
-        former.person.as_ref().filter(|_| former.person != new.person).map(|person| format!("--person {person}")),
-        (former.inputs && !new.inputs).then(|| "--inputs".to_owned()),
-        has_lost_limits.then(|| format!("the limits {}", former.limits)),
-    ];
-    let dropped: Vec<String> = settings.into_iter().flatten().collect();
-    (!dropped.is_empty()).then(|| dropped.join(", "))
+impl From<Role> for TokenRole {
+    fn from(role: Role) -> Self {
+        match role {
+            Role::Client => Self::Client,
+            Role::Worker => Self::Worker,
+            Role::Admin => Self::Admin,
+            Role::Viewer => Self::Viewer,
+            Role::Operator => Self::Operator,
+        }
+    }
+}
+
+/// The token with this name in the current team. Without one, `--replace` would leave valid what the user wants to revoke.
+fn to_replace(tokens: Vec<TokenView>, name: &str, team: Option<&str>) -> Result<TokenView, Fault> {
+    let team = team.unwrap_or(DEFAULT_TEAM);
+    let mut hint = "Check the name with `quorla token list`. To create a new token, leave out --replace.".to_owned();
+    for token in tokens.into_iter().filter(|token| token.name == name) {
+        let own = token.team.as_deref().unwrap_or(DEFAULT_TEAM);
+        if own == team {
+            return Ok(token);
+        }
+        hint = format!("The team {own} has a token with this name. To replace that one, add --team {own}");
+    }
+    let message = format!("replace the token {name}: the team {team} has no token with this name");
+    Err(Fault::new(Exit::NOT_FOUND, "not_found", message).hint(hint))
 }
 
 /// Says which access the holder of a revoked token may still have. The revocation is done, so nothing here fails the command.

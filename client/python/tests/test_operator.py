@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import pty
 import re
@@ -17,18 +18,26 @@ def run(cluster: Cluster, line: str, *more: str | Path, token: str = "") -> subp
     return subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=PATIENCE)
 
 
-def test_replace_names_the_token_of_another_team_and_what_it_does_not_copy() -> None:
+def test_replace_copies_the_settings_and_fails_if_it_replaces_nothing() -> None:
+    def settings(name: str) -> list[object]:
+        tokens = json.loads(run(cluster, "token list --team pay -o json").stdout)
+        (token,) = [token for token in tokens if token["name"] == name]
+        days = round((token["until_ms"] - token["since_ms"]) / 86_400_000)
+        return [token["role"], token["person"], token["limits"]["queues"], token["limits"]["live_jobs_max"], days]
+
     with Cluster() as cluster:
         cluster.quorla("team", "create", "pay")
-        old = run(cluster, "token create --team pay --name lead --person ann --role admin").stdout.strip()
+        old = run(cluster, "token create --team pay --name lead --person ann --role viewer --expires 9d").stdout.strip()
         missed = run(cluster, "token create --name lead --replace")
-        assert missed.returncode == 0 and "of the team pay stays valid; to replace it, add --team pay" in missed.stderr
-        replaced = run(cluster, "token create --team pay --name lead --replace")
-        assert "the old token had the role admin, --person ann" in replaced.stderr
+        assert (missed.returncode, missed.stdout) == (3, "") and "add --team pay" in missed.stderr
+        assert run(cluster, "token create --team pay --name new --replace").returncode == 3
+        run(cluster, "token create --team pay --name lead --replace").check_returncode()
         assert run(cluster, "job list", token=old).returncode == 4
-        for name in ("lead", "new"):
-            plain = run(cluster, f"token create --team pay --name {name} --replace")
-            assert plain.returncode == 0 and "warning" not in plain.stderr
+        assert settings("lead") == ["viewer", "ann", [], None, 9]
+
+        run(cluster, "token create --team pay --name ci --queue a --live-jobs-max 5").check_returncode()
+        run(cluster, "token create --team pay --name ci --replace --queue b --expires 2d").check_returncode()
+        assert settings("ci") == ["client", None, ["b"], 5, 2]
 
 
 def test_a_revocation_names_the_tokens_that_stay_valid() -> None:

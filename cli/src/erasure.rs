@@ -1,13 +1,12 @@
 //! `quorla forget` and `quorla job delete`: count, ask, erase, and wait.
 
-use std::io::IsTerminal as _;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use quorla_client::words::who;
 use quorla_client::{Client, EraseTerms, Erasure, ErasureCounts, ErasureState, ErasureTarget, JobId};
 
-use crate::confirm::confirm;
+use crate::confirm::confirm_deletion;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::flag::{key, label};
@@ -142,16 +141,7 @@ async fn erase(
             )
             .hint("Wait for their end, or add --cancel."));
         }
-        if !std::io::stdin().is_terminal() {
-            return Err(Fault::usage("erase data: standard input is no terminal, so add --yes to confirm"));
-        }
-        if !confirm(output, &format!("quorla: this can't be undone. Erase it ({place})?"))? {
-            return Err(Fault::new(
-                Exit::OTHER,
-                "not_confirmed",
-                "erase data: it was not confirmed; nothing is erased",
-            ));
-        }
+        confirm_deletion(output, "erase data", &format!("Erase it ({place})?"))?;
     }
     let begun = client.erase(target, EraseTerms { dry_run: false, idempotency_key }).await?;
     let id = begun.id.ok_or_else(|| Fault::other("erase data", "the answer has no id"))?;

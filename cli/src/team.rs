@@ -9,6 +9,7 @@ use quorla_client::{
     TeamView, check_team_name,
 };
 
+use crate::confirm::confirm_deletion;
 use crate::dry_run::DryRun;
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -91,6 +92,9 @@ pub(crate) struct Remove {
     /// Name of the team
     #[arg(value_name = "TEAM")]
     name: String,
+    /// Remove it without asking
+    #[arg(short, long)]
+    yes: bool,
     #[command(flatten)]
     terms: TeamChangeFlags,
 }
@@ -158,7 +162,7 @@ async fn set(Set { name, settings, terms }: Set, session: &Session, output: &Out
     Ok(client.set_team(&name, changes, terms.idempotency_key).await?)
 }
 
-async fn remove(Remove { name, terms }: Remove, session: &Session, output: &Output) -> Result<Document, Fault> {
+async fn remove(Remove { name, yes, terms }: Remove, session: &Session, output: &Output) -> Result<Document, Fault> {
     let Connected { client, profile, .. } = session.connect().await?;
     let checked = dry_run(&client, &name, TeamChange::Remove).await?;
     let team = match client.team(&name).await {
@@ -172,18 +176,22 @@ async fn remove(Remove { name, terms }: Remove, session: &Session, output: &Outp
     };
     let inside = client.in_team(&name).await?;
     let owned = format!("tokens: {}, secrets: {}", inside.tokens().await?.len(), inside.secrets().await?.len());
-    if !terms.dry_run {
-        client.remove_team(&name, terms.idempotency_key).await?;
-        output.say(format!("quorla: the team {name} is removed ({owned}; profile {profile})"));
-        return Ok(show::one(&team));
+    if terms.dry_run || !yes {
+        if name == DEFAULT_TEAM {
+            return Err(checked.refusal(ErrorCode::InvalidRequest, "the team default can't be removed").into());
+        }
+        if team.usage.live_jobs > 0 || !inside.definitions(None).await?.definitions.is_empty() {
+            return Err(checked.refusal(ErrorCode::InvalidRequest, "it still has live jobs or definitions").into());
+        }
+        if terms.dry_run {
+            output.say(format!("quorla: the team {name} would be removed ({owned}; profile {profile})"));
+            return Ok(show::one(&team));
+        }
+        let question = format!("Remove the team {name} with its agents and files ({owned}; profile {profile})?");
+        confirm_deletion(output, "remove a team", &question)?;
     }
-    if name == DEFAULT_TEAM {
-        return Err(checked.refusal(ErrorCode::InvalidRequest, "the team default can't be removed").into());
-    }
-    if team.usage.live_jobs > 0 || !inside.definitions(None).await?.definitions.is_empty() {
-        return Err(checked.refusal(ErrorCode::InvalidRequest, "it still has live jobs or definitions").into());
-    }
-    output.say(format!("quorla: the team {name} would be removed ({owned}; profile {profile})"));
+    client.remove_team(&name, terms.idempotency_key).await?;
+    output.say(format!("quorla: the team {name} is removed ({owned}; profile {profile})"));
     Ok(show::one(&team))
 }
 

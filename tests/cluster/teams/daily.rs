@@ -145,8 +145,9 @@ async fn a_removed_team_leaves_nothing_to_its_successor(trial: &Trial, blue: &Te
         trial.ended(job.id).await;
     }
     admin.exits(0, &["team", "remove", "blue", "--dry-run"]).await.has(&["would be removed", "secrets: 1"]);
+    admin.exits(2, &["team", "remove", "blue"]).await.has(&["add --yes"]);
     for said in ["is removed", "was removed before"] {
-        admin.exits(0, &["team", "remove", "blue", "--idempotency-key", "once"]).await.has(&[said]);
+        admin.exits(0, &["team", "remove", "blue", "--yes", "--idempotency-key", "once"]).await.has(&[said]);
     }
     admin.exits(3, &["team", "remove", "blue", "--idempotency-key", "other"]).await.has(&["no such team"]);
     admin.exits(0, &["team", "create", "blue"]).await;

@@ -1,7 +1,11 @@
 //! The request for an array: a job template, and the indices or items of its tasks.
 
+mod script;
+
 use quorla_api::limits::{ARRAY_TASKS_MAX, ITEM_BYTES_MAX, ITEMS_BYTES_MAX};
 use quorla_api::{ErrorBody, ErrorCode, JobRequest};
+
+pub use script::check_items_in_script;
 
 /// Many tasks of one job. In the command of each task, `{}` stands for its item, or for its index if there are no
 /// items. For a job that calls a function, `{}` is replaced in the strings of its input, as in `"{}.png"`; outside of
@@ -71,7 +75,10 @@ impl ArrayRequest {
             TaskItems::Range(_, last) => {
                 within("last index and one", usize_of(*last).saturating_add(1), usize_of(ARRAY_TASKS_MAX))
             }
-            TaskItems::Items(items) => check_items(items),
+            TaskItems::Items(items) => {
+                check_items(items)?;
+                check_items_in_script(&self.job.command, items)
+            }
         }
     }
 }

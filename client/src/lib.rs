@@ -44,7 +44,7 @@ mod token;
 mod transfer;
 pub mod worker;
 
-pub use array::{ArrayRequest, TaskItems};
+pub use array::{ArrayRequest, TaskItems, check_items_in_script};
 pub use client::{
     Anthropic, Client, DrainTerms, EraseTerms, Events, Exec, ExecResult, Follow, FollowFrom, Followed, OpenAi,
     PauseTerms, PublishTerms, RemovalTerms, RetryTerms, StartTerms, TokenOptions, TokenTerms, Typist, Watcher,

@@ -30,7 +30,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla array submit --tasks 0-99
     QUORLA_ARRAY_INDEX. With --from-file the first line has index 0, and blank lines are skipped. ARRAY/INDEX names a \
     task wherever a command takes a job: `quorla job logs last/3`. Retries and timeouts apply to each task \
     separately.\n\n\
-    Inside a shell script, {} becomes part of the code: a file named `$(reboot)` would run as a command. Pass it as an \
+    Inside a script, {} takes only indexes and plain names, because other lines would become code. Pass it as an \
     argument instead:\n  sh -c 'wc -l < \"$1\"' sh {}\nTo keep a literal {}, put it into a variable: --env 'EMPTY={}', \
     and use \"$EMPTY\" in the shell.";
 

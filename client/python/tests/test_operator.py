@@ -9,7 +9,10 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
 from cluster import PATIENCE, PROGRAM, Cluster
+
+import quorla
 
 
 def run(cluster: Cluster, line: str, *more: str | Path, token: str = "") -> subprocess.CompletedProcess[str]:
@@ -98,3 +101,12 @@ def test_validate_and_doctor_read_the_key_files(tmp_path: Path) -> None:
         assert subprocess.run(validate, capture_output=True, check=True).stderr.count(b"chmod 600") == faults
         doctor = [PROGRAM, "doctor", "--offline", "--config", str(config)]
         assert subprocess.run(doctor, capture_output=True, check=False).stdout.count(b"key file\tPROBLEM") == faults
+
+
+def test_an_item_never_becomes_code_in_the_script_of_an_array(tmp_path: Path) -> None:
+    (tmp_path / "items").write_text("plain\n$(echo code)\n")
+    with Cluster() as cluster:
+        refused = run(cluster, "array submit --from-file", tmp_path / "items", "--", "sh", "-c", "echo {}")
+        assert refused.returncode == 2 and "item 2 has '$'" in refused.stderr and '"$1"' in refused.stderr
+        with quorla.Client(cluster.url, cluster.token) as client, pytest.raises(quorla.Refused, match="item 2 has ' '"):
+            client.submit_array(["sh", "-c", "echo {}"], ["plain", "two words"])

@@ -34,6 +34,7 @@ int main(void) {
     SHOW("clone3", syscall(SYS_clone3, 0, 0));
     SHOW("unshare", syscall(SYS_unshare, 0));
     SHOW("keyctl", syscall(SYS_keyctl, -1));
+    SHOW("mbind", syscall(SYS_mbind, 0, 0, 0, 0, 0, 0));
     SHOW("io_uring", syscall(SYS_io_uring_setup, 0, 0));
 }
 """
@@ -144,7 +145,7 @@ def test_the_filter_refuses_what_container_engines_do_and_programs_work(cluster:
         ran = client.exec(job, ["sh", "-c", "cc -pthread calls.c && ./a.out"])
         assert ran.exit_code == 0, ran.stderr
         seen.append({name: int(code) for name, code in map(str.split, ran.stdout.splitlines())})
-    refused = dict.fromkeys(["family", "unshare", "keyctl", "io_uring"], errno.EPERM)
+    refused = dict.fromkeys(["family", "unshare", "keyctl", "mbind", "io_uring"], errno.EPERM)
     assert seen[0] == {"thread": 0, "tcp": 0, "clone3": errno.ENOSYS, **refused}
     assert (seen[1]["family"], seen[1]["unshare"]) == (errno.EAFNOSUPPORT, 0)
     programs = {

@@ -17,12 +17,14 @@ use syscalls::Sysno;
 /// The newest call that was considered for [`REFUSED`]. A new version of the crate `syscalls` allows nothing by itself.
 const LAST_REVIEWED: Sysno = Sysno::file_setattr;
 /// By name, because not every processor has all of them. In this order: namespaces and mounts; interfaces with many known
-/// exploits; other processes and their memory; the administration of the machine; obsolete calls.
+/// exploits; flags of files and placement of memory; other processes and their memory; the administration of the machine;
+/// obsolete calls.
 const REFUSED: &str = "\
     chroot fsconfig fsmount fsopen fspick mount mount_setattr move_mount open_by_handle_at open_tree open_tree_attr \
     pivot_root setns umount2 unshare \
     add_key bpf fanotify_init io_uring_enter io_uring_register io_uring_setup keyctl modify_ldt perf_event_open \
-    request_key userfaultfd \
+    request_key uprobe userfaultfd \
+    file_getattr file_setattr get_mempolicy mbind set_mempolicy set_mempolicy_home_node \
     kcmp migrate_pages move_pages pidfd_getfd process_madvise \
     acct clock_settime delete_module finit_module init_module ioperm iopl kexec_file_load kexec_load lsm_get_self_attr \
     lsm_list_modules lsm_set_self_attr quotactl quotactl_fd reboot setdomainname sethostname settimeofday swapoff swapon \

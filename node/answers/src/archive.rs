@@ -6,7 +6,6 @@
 mod ended;
 pub(super) mod http;
 mod status;
-mod target;
 mod values;
 mod writer;
 
@@ -24,17 +23,16 @@ use tokio::time::timeout;
 use crate::{
     About,
     handle::LedgerHandle,
-    job::{JobViews, list},
+    job::list,
     output::OutputAnswers,
-    parts::Parts,
+    parts::{Parts, archive::ArchiveAccess},
     refuse::{self, bounded},
     result::{ApiResult, IndexedResult},
     scope::Scope,
     search,
     value::input_access,
+    view::JobViews,
 };
-
-pub(super) use target::ArchiveAccess;
 
 /// Bytes of a cursor, and of a text that names a task: a name, a slash and an index.
 const TEXT_BYTES_MAX: usize = NAME_BYTES_MAX + 64;

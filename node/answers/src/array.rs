@@ -1,34 +1,23 @@
-//! Accepts arrays with their items, and shows an array as one job with counts of its tasks.
+//! Accepts arrays with their items, and looks them up.
 
 pub(super) mod http;
 
-use quorla_api::{
-    ArrayView, ErrorBody, ErrorCode, ItemsPut, JobPhase, JobQuery, JobState as Shown, JobSummary, JobView, PutItems,
-    Reply, Restart, SubmitArray, TaskCounts, TaskSet,
-};
+use quorla_api::{ErrorBody, ErrorCode, ItemsPut, JobQuery, PutItems, Reply, Restart, SubmitArray, TaskSet};
 use quorla_ledger::{
-    array::{self, ArrayProgress, ArrayState, StoredArray},
     command::{self, Command},
-    record::{JobState, Pause},
     reply,
-    spec::JobSpec,
 };
 
 use crate::{
+    convert,
     handle::LedgerHandle,
-    job::{
-        convert,
-        submit::{check_job, seed, submitted},
-        view,
-        waiting::{paused_words, shown_pause, why_waiting},
-    },
     parts::Parts,
-    people::{known_name, name_of},
-    reading::Reading,
+    people::name_of,
     refuse,
     result::IndexedResult,
     scope::Scope,
-    worker::function,
+    submit::{check_job, seed, submitted},
+    view::array::{status, why_array_waits},
 };
 
 /// Answers requests about arrays.
@@ -95,185 +84,5 @@ impl ArrayAnswers {
         shown.submitted_by = Some(name_of(&self.ledger, kept.record.principal));
         shown.reason = shown.reason.or_else(|| why_array_waits(&self.ledger, &kept));
         Ok((reading.applied_index(), Reply::Array(Box::new(shown))))
-    }
-}
-
-/// Why none of the array's tasks is running. `None` unless the array is queued.
-pub(super) fn why_array_waits(ledger: &LedgerHandle, kept: &StoredArray) -> Option<String> {
-    if state(&kept.progress) != Shown::Queued {
-        return None;
-    }
-    if let Some(pause) = paused(&kept.progress) {
-        return Some(format!("it {}", paused_words(pause, known_name(ledger, pause.by).as_deref())));
-    }
-    why_waiting(ledger, kept.record.id, &kept.record.demand)
-}
-
-/// The array's state as a job state: ended when its last task has ended, and queued while no task is assigned.
-pub(super) fn state(progress: &ArrayProgress) -> Shown {
-    if let Some(at) = progress.ended_at() {
-        return view::state(&progress.end(at));
-    }
-    let counts = &progress.counts;
-    match progress.state {
-        ArrayState::Delayed { .. } => Shown::Delayed,
-        _ if progress.cancelled => Shown::Stopping,
-        _ if counts.running + counts.stopping > 0 => Shown::Running,
-        _ if counts.queued + counts.waiting == 0 => Shown::BackingOff,
-        _ => Shown::Queued,
-    }
-}
-
-/// The pause of an array that has not ended.
-pub(super) fn paused(progress: &ArrayProgress) -> Option<&Pause> {
-    progress.paused.as_ref().filter(|_| progress.ended_at().is_none())
-}
-
-pub(super) const fn counts(progress: &ArrayProgress) -> TaskCounts {
-    let array::TaskCounts {
-        waiting,
-        queued,
-        running,
-        stopping,
-        backing_off,
-        succeeded,
-        failed,
-        cancelled,
-        deadline_exceeded,
-    } = progress.counts;
-    let queued = waiting + queued;
-    TaskCounts { queued, running, stopping, backing_off, succeeded, failed, cancelled, deadline_exceeded }
-}
-
-/// An array as a row in a list of jobs.
-pub(super) fn summary(reading: &Reading, kept: &StoredArray) -> JobSummary {
-    let StoredArray { record, progress } = kept;
-    JobSummary {
-        id: record.id,
-        name: record.name.clone(),
-        state: state(progress),
-        queue: record.queue.clone(),
-        priority: record.priority,
-        submitted_ms: record.submitted_at.0,
-        started_ms: None,
-        attempt_ended_ms: None,
-        ended_ms: progress.ended_at().map(|at| at.0),
-        node: None,
-        attempts: 0,
-        exit_code: None,
-        tasks: Some(counts(progress)),
-        paused: paused(progress).is_some(),
-        outcome: None,
-        phase: phase(progress),
-        step_of: record.run,
-        due: None,
-        team: reading.team_name(record.team()),
-    }
-}
-
-pub(crate) fn as_job(kept: &StoredArray, spec: Option<JobSpec>) -> JobView {
-    let terms = spec.clone().map(|spec| Box::new(convert::shown_terms(spec)));
-    let origin = spec.as_ref().and_then(|spec| spec.origin.clone());
-    let function = function::called(&kept.record.demand);
-    let ArrayView {
-        id, name, command, state, until_ms, reason, queue, priority, labels, retry_of, tasks, paused, ..
-    } = status(kept, spec);
-    JobView {
-        id,
-        name,
-        command,
-        state,
-        until_ms,
-        reason,
-        queue,
-        priority,
-        labels,
-        terms,
-        retry_of,
-        submitted_ms: kept.record.submitted_at.0,
-        started_ms: None,
-        ended_ms: kept.progress.ended_at().map(|at| at.0),
-        node: None,
-        attempts_total: 0,
-        attempts: Vec::new(),
-        tasks: Some(tasks),
-        paused,
-        function,
-        result: None,
-        phase: phase(&kept.progress),
-        step_of: kept.record.run,
-        steps: 0,
-        origin,
-        run_steps: Vec::new(),
-        replaced_by: None,
-        cached_from: None,
-        cached_tasks: kept.progress.cache.as_ref().map(|cache| cache.hits),
-        workspace: None,
-        not_cached: kept.progress.cache.as_ref().and_then(|cache| cache.unkept).map(|why| why.to_string()),
-        question: None,
-        saved: None,
-        submitted_by: None,
-        masked: Vec::new(),
-        failure: None,
-        left_out_steps: Vec::new(),
-        cost: None,
-        continues: None,
-        continued_as: None,
-        team: None,
-        trace: None,
-    }
-}
-
-fn status(kept: &StoredArray, spec: Option<JobSpec>) -> ArrayView {
-    let StoredArray { record, progress } = kept;
-    let (command, labels) = spec.map(|spec| (spec.program.command, spec.labels)).unwrap_or_default();
-    ArrayView {
-        id: record.id,
-        name: record.name.clone(),
-        command,
-        state: state(progress),
-        until_ms: match progress.state {
-            ArrayState::Delayed { until } => Some(until.0),
-            _ => None,
-        },
-        reason: reason(progress),
-        queue: record.queue.clone(),
-        priority: record.priority,
-        labels,
-        retry_of: record.retry_of,
-        first: record.first,
-        last: record.last,
-        has_items: record.items_of.is_some(),
-        running_max: record.running_max,
-        tasks: counts(progress),
-        submitted_ms: record.submitted_at.0,
-        ended_ms: progress.ended_at().map(|at| at.0),
-        now_ms: 0,
-        cost: None,
-        paused: paused(progress).map(shown_pause),
-        submitted_by: None,
-        team: None,
-    }
-}
-
-const fn phase(progress: &ArrayProgress) -> Option<JobPhase> {
-    match progress.state {
-        ArrayState::Blocked { .. } => Some(JobPhase::Blocked),
-        _ if progress.unmet.is_some() => Some(JobPhase::Skipped),
-        _ => None,
-    }
-}
-
-fn reason(progress: &ArrayProgress) -> Option<String> {
-    let said = progress.cancelled.then(|| progress.cancel_reason.clone().unwrap_or_else(|| "cancelled".into()));
-    let at = progress.ended_at();
-    match at.map(|at| progress.end(at)) {
-        Some(JobState::Failed { failure, .. }) => Some(view::failed(&failure)),
-        Some(JobState::DeadlineExceeded { .. }) => {
-            Some(format!("{} took too long", view::tasks(progress.counts.deadline_exceeded)))
-        }
-        Some(JobState::Succeeded { .. }) => None,
-        None if !progress.after.is_empty() => Some(view::blocked(&progress.after)),
-        _ => progress.unmet.map(view::skipped).or(said),
     }
 }

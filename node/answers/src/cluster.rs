@@ -25,8 +25,8 @@ use tokio::{
 use crate::{
     About,
     handle::{LedgerHandle, addresses},
-    node::{NodeAnswers, inspections::Inspections},
-    parts::Parts,
+    node::NodeAnswers,
+    parts::{Parts, inspections::Inspections},
     refuse,
     result::IndexedResult,
     scope::Scope,

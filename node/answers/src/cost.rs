@@ -4,7 +4,6 @@ pub(super) mod charge;
 mod http;
 mod measure;
 mod report;
-pub(super) mod shown;
 
 use quorla_api::{
     BudgetPage, BudgetScope, BudgetView, BudgetsQuery, CostReply, CostRequest, Day, ReadLevel, RemoveBudget, Reply,

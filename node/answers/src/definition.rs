@@ -7,7 +7,6 @@ pub(super) mod health;
 pub(super) mod http;
 mod kept_events;
 mod refuse;
-pub(super) mod run;
 mod template;
 pub(super) mod view;
 pub(super) mod warnings;
@@ -33,9 +32,8 @@ use quorla_node_network::endpoint::ClientCredential;
 use crate::{
     About,
     handle::LedgerHandle,
-    job::submit::{seed, submitted},
-    model::{ModelState, definition::guard_models},
-    parts::Parts,
+    model::definition::guard_models,
+    parts::{Parts, models::ModelCatalog},
     reading::Reading,
     refuse::{bounded, unexpected},
     result::ApiResult,
@@ -45,6 +43,7 @@ use crate::{
         keep::DependentJobs,
     },
     step::retry::first_repeated,
+    submit::{seed, submitted},
 };
 
 use warnings::DefinitionStatus;
@@ -54,7 +53,7 @@ use warnings::DefinitionStatus;
 pub(crate) struct DefinitionAnswers {
     ledger: LedgerHandle,
     about: Arc<About>,
-    models: Arc<ModelState>,
+    models: Arc<ModelCatalog>,
 }
 
 impl DefinitionAnswers {

@@ -8,7 +8,7 @@ use quorla_consensus::Consensus;
 use quorla_ledger::{Ledger, encryption::Fingerprint, version::ENCRYPTION};
 use quorla_node_base::identity::KeyId;
 
-use crate::{node::inspections::Inspections, parts::Parts};
+use crate::parts::{Parts, inspections::Inspections};
 
 /// The pause between two looks. Other nodes are asked only while the cluster does not use the wanted key.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -24,10 +24,9 @@ use quorla_node_base::{
 use tokio::time::timeout;
 
 use crate::{
-    archive::ArchiveAccess,
     handle::LedgerHandle,
     job::{bulk::check_filter, list::matching},
-    parts::Parts,
+    parts::{Parts, archive::ArchiveAccess},
     people::name_of,
     reading::Reading,
     refuse,

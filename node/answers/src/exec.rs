@@ -37,13 +37,14 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{
     handle::LedgerHandle,
-    job::{JobViews, ended::JobWaiters, http::job_at::JobAt},
-    parts::Parts,
+    job_at::JobAt,
+    parts::{Parts, waiters::JobWaiters},
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
     secret::guard::{self, Sender},
     terminal::Host,
+    view::JobViews,
 };
 
 /// Answers requests about commands inside running jobs.

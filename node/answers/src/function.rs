@@ -1,5 +1,6 @@
 //! Stores, lists and removes the descriptions of functions. Lists also have the functions that workers offer without one.
 
+mod calls;
 mod http;
 
 use std::collections::BTreeMap;

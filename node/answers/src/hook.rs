@@ -28,7 +28,7 @@ use quorla_node_network::{
 };
 
 use crate::{
-    handle::LedgerHandle, parts::Parts, result::ApiResult, scope::Scope, secret::secret_value, trace::keeps_traces,
+    handle::LedgerHandle, parts::Parts, result::ApiResult, scope::Scope, secret::secret_value, view::keeps_traces,
 };
 
 pub(super) use notes::RecentNotes;

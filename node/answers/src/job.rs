@@ -1,22 +1,11 @@
-//! Looks up one job, and reads its history. The modules below list, explain, change and wait for jobs.
+//! Looks up one job, and reads its history. The modules below list and explain jobs, change many, and sign URLs.
 
 pub(super) mod bulk;
-pub mod convert;
-pub(super) mod ended;
 pub(super) mod explain;
-pub(super) mod failure;
-pub(super) mod graph;
 pub(super) mod http;
 pub(super) mod list;
-pub(super) mod pause;
-pub(super) mod question;
-mod shares;
 pub(super) mod stalled;
-pub(super) mod stranded;
-pub(super) mod submit;
 pub(super) mod url;
-pub(super) mod view;
-pub(super) mod waiting;
 
 use std::{ops::ControlFlow, sync::Arc};
 
@@ -30,19 +19,15 @@ use quorla_ledger::{
 use crate::{
     event::told::EventDescription,
     handle::LedgerHandle,
-    node::inspections::Inspections,
-    parts::Parts,
+    parts::{Parts, inspections::Inspections},
     people::{name_of, submitter_name},
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
     step::replay,
+    view::{self, JobViews},
 };
-
-pub(crate) use ended::JobWaits;
-pub(crate) use submit::JobChanges;
-pub(crate) use view::JobViews;
 
 /// Answers requests that read, list or explain jobs.
 #[derive(Clone)]

@@ -19,12 +19,12 @@ use url::form_urlencoded;
 
 use crate::{
     handle::LedgerHandle,
-    job::view::{self, list_row},
     parts::Parts,
     reading::Reading,
     refuse::bounded,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view::{self, list_row},
 };
 
 pub(crate) use http::routes;

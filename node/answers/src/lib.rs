@@ -1,11 +1,10 @@
 //! Answers the requests of clients. Each concept has a module with one struct, such as `QueueAnswers`, which holds only the
 //! parts that it needs. Its HTTP routes are in the module, or in `http` beneath it. Other concepts call its plain
-//! functions, or hold its struct.
+//! functions, or hold its struct. No modules use each other in a circle, which the tidy test checks: what two concepts
+//! need of each other goes into one of the last two groups below.
 //!
 //! ```text
 //! router      checks a request, and hands it to its concept
-//! handle      reads and writes the ledger
-//! parts       what the concepts are built from
 //! session     the QUIC streams of clients: requests in, replies out
 //! http_backend takes requests that come over HTTP, also on a node without the ledger
 //! routes      lists the HTTP routes of all concepts
@@ -23,6 +22,14 @@
 //! notify      posts the ends of jobs
 //! trace       builds the spans of jobs
 //!
+//! submit      submits, cancels, retries and pauses jobs
+//! wait        waits for the end of a job
+//! view        shows a job of any kind, and says why it waits
+//! convert     turns a client's job into the ledger's specification, and back
+//! job_at      finds the job that an HTTP path names
+//!
+//! parts       what the concepts are built from, and the state that they share
+//! handle      reads and writes the ledger
 //! permission  checks the role of the client
 //! scope       the team in which a request is made, and what its sender may see
 //! sandboxed   what the token of a job in a sandbox allows
@@ -38,6 +45,7 @@ mod archive;
 mod array;
 mod audit;
 mod cluster;
+pub mod convert;
 mod cost;
 mod definition;
 mod encryption;
@@ -50,6 +58,7 @@ mod handle;
 mod hook;
 mod http_backend;
 mod job;
+mod job_at;
 mod key;
 mod model;
 mod node;
@@ -73,17 +82,18 @@ mod secret;
 mod service;
 pub mod session;
 mod step;
+mod submit;
 mod team;
 mod terminal;
 mod trace;
 mod trust;
 mod value;
+mod view;
+mod wait;
 mod worker;
 
 pub use about::About;
 pub use http_backend::HttpBackend;
-pub use job::convert;
-pub use parts::{Attempts, RouterParts};
+pub use parts::{Attempts, RouterParts, hosts::WorkerHosts};
 pub use router::RequestRouter;
 pub use routes::nouns;
-pub use worker::hosts::WorkerHosts;

@@ -25,14 +25,11 @@ mod record;
 mod repeats;
 mod workers;
 
-use std::{
-    sync::{Arc, atomic::AtomicU64},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use quorla_actors::workers::Workers;
 use quorla_api::{ModelReply, ModelRequest, ReadModel, Reply, limits::FOLLOW_MS_MAX};
-use quorla_models::{Providers, RecentItems};
+use quorla_models::RecentItems;
 use quorla_node_base::tasks::Tasks;
 use quorla_node_data::files::Files;
 use quorla_node_http::front::Caller;
@@ -41,11 +38,12 @@ use quorla_node_network::trust::Trust;
 use crate::{
     About,
     handle::LedgerHandle,
-    job::{JobChanges, JobViews, JobWaits},
-    node::inspections::Inspections,
-    parts::Parts,
+    parts::{Parts, inspections::Inspections, models::ModelCatalog},
     result::IndexedResult,
     scope::Scope,
+    submit::JobChanges,
+    view::JobViews,
+    wait::JobWaits,
 };
 
 use open::OpenRequests;
@@ -55,10 +53,8 @@ use workers::ModelWorkers;
 const ATTEMPT: &str = "ask a model";
 
 /// A node's state for requests to models. It is empty, and has no task, until the first request.
-pub(super) struct ModelState {
-    providers: Providers,
-    /// The time of the applied models that `providers` was last compared with.
-    applied_ms: AtomicU64,
+struct ModelState {
+    catalog: Arc<ModelCatalog>,
     items: RecentItems,
     open: OpenRequests,
     repeats: Repeats,
@@ -82,11 +78,10 @@ pub(crate) struct ModelAnswers {
 }
 
 impl ModelState {
-    pub(super) fn new(providers: Providers) -> Self {
+    fn new(catalog: Arc<ModelCatalog>) -> Self {
         let tasks = Tasks::default();
         Self {
-            providers,
-            applied_ms: AtomicU64::default(),
+            catalog,
             items: RecentItems::default(),
             open: OpenRequests::new(tasks.clone()),
             repeats: Repeats::default(),
@@ -110,7 +105,7 @@ impl ModelAnswers {
             workers: parts.workers.clone(),
             about: Arc::clone(&parts.about),
             trust: parts.trust.clone(),
-            models: Arc::clone(&parts.models),
+            models: Arc::new(ModelState::new(Arc::clone(&parts.models))),
             job_changes: Arc::clone(job_changes),
             views: Arc::clone(views),
             waits: Arc::clone(waits),

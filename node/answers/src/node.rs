@@ -2,10 +2,9 @@
 
 pub(super) mod drain;
 pub(super) mod http;
-pub(super) mod inspections;
+pub(super) mod leader;
 mod list;
 mod remove;
-pub(super) mod sightings;
 
 use std::sync::Arc;
 
@@ -29,18 +28,16 @@ use tokio::sync::watch;
 use crate::{
     About,
     handle::LedgerHandle,
-    job::view,
     node::drain::unknown_node,
-    parts::Parts,
+    parts::{Parts, inspections::Inspections, sightings::Sightings},
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view,
 };
 
 use drain::node_asked_for;
-use inspections::Inspections;
-use sightings::Sightings;
 
 /// A node's state according to the hot state.
 struct NodeOccupancy {

@@ -29,12 +29,12 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{
     handle::LedgerHandle,
-    job::{JobViews, ended::JobWaiters},
-    parts::Parts,
+    parts::{Parts, waiters::JobWaiters},
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view::JobViews,
 };
 
 use writes::may_have_written;

@@ -18,12 +18,12 @@ use quorla_node_http::{
 
 use crate::{
     handle::LedgerHandle,
-    job::{JobViews, stalled::add_stalled},
-    node::inspections::Inspections,
-    parts::Parts,
+    job::stalled::add_stalled,
+    parts::{Parts, inspections::Inspections},
     result::IndexedResult,
     scope::Scope,
     service::ServiceAnswers,
+    view::JobViews,
 };
 
 use activity::LastHour;

@@ -1,4 +1,13 @@
 //! The parts of a node that several concepts use. Each concept takes those that it needs when it is built.
+//!
+//! The modules below have the state that concepts share. They use no concept.
+
+pub(super) mod archive;
+pub(super) mod hosts;
+pub(super) mod inspections;
+pub(super) mod models;
+pub(super) mod sightings;
+pub(super) mod waiters;
 
 use std::sync::Arc;
 
@@ -9,14 +18,10 @@ use quorla_node_data::{files::Files, guard::SubmitGate, output::Output};
 use quorla_node_network::{gossip::Members, link::ClusterLink, terminal::AllTerminals, trust::Trust};
 use tokio::sync::watch;
 
-use crate::{
-    About,
-    archive::ArchiveAccess,
-    handle::LedgerHandle,
-    job::ended::JobWaiters,
-    model::ModelState,
-    node::{inspections::Inspections, sightings::Sightings},
-    worker::hosts::WorkerHosts,
+use crate::{About, handle::LedgerHandle, parts::models::ModelCatalog};
+
+use self::{
+    archive::ArchiveAccess, hosts::WorkerHosts, inspections::Inspections, sightings::Sightings, waiters::JobWaiters,
 };
 
 /// What the answers need from the rest of the node.
@@ -65,7 +70,7 @@ pub(crate) struct Parts {
     pub(crate) terminals: Arc<AllTerminals>,
     pub(crate) workers: Workers,
     pub(crate) hosts: Arc<WorkerHosts>,
-    pub(crate) models: Arc<ModelState>,
+    pub(crate) models: Arc<ModelCatalog>,
     pub(crate) archive: Arc<ArchiveAccess>,
 }
 
@@ -75,7 +80,7 @@ impl Parts {
         let Attempts { output, files, terminals, workers, hosts } = attempts;
         Self {
             ledger: LedgerHandle::new(consensus, room, about.key, members.clone()),
-            models: Arc::new(ModelState::new(link.providers().clone())),
+            models: Arc::new(ModelCatalog::new(link.providers().clone())),
             archive: Arc::new(ArchiveAccess::new(config, &about.cluster_id)),
             inspections: Arc::new(Inspections::new(about.key, link, members.clone())),
             sightings: Arc::default(),

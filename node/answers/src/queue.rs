@@ -30,12 +30,13 @@ use tokio::time::Instant;
 
 use crate::{
     handle::LedgerHandle,
-    job::{pause::set_pause, waiting::shown_pause},
     parts::Parts,
     reading::Reading,
     refuse::bounded,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    submit::pause::set_pause,
+    view::waiting::shown_pause,
 };
 
 use flow::Flows;

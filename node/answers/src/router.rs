@@ -31,7 +31,7 @@ use crate::{
     function::{FunctionAnswers, keeps_functions},
     handle::LedgerHandle,
     hook::HookAnswers,
-    job::{JobAnswers, JobChanges, JobViews, JobWaits, bulk::BulkAnswers, url::JobUrlAnswers},
+    job::{JobAnswers, bulk::BulkAnswers, url::JobUrlAnswers},
     key::KeyAnswers,
     model::ModelAnswers,
     node::NodeAnswers,
@@ -50,11 +50,14 @@ use crate::{
     secret::{self, SecretAnswers},
     service::ServiceAnswers,
     step::StepAnswers,
+    submit::JobChanges,
     team::{TeamAnswers, choice::scope_of},
     terminal::TerminalAnswers,
     trace::SpanSender,
     trust::{CertificateAnswers, token::TokenAnswers},
     value::{self, ValueAnswers},
+    view::JobViews,
+    wait::JobWaits,
     worker::WorkerAnswers,
 };
 

@@ -4,7 +4,7 @@ use quorla_node_http::api::RouteGroup;
 
 use super::{
     archive, array, audit, cluster, cost, definition, event, files, function, job, key, node, overview, queue, secret,
-    service, step, team, terminal, worker,
+    service, step, submit, team, terminal, worker,
 };
 
 /// The routes of each concept, in the order of the documentation.
@@ -17,7 +17,11 @@ pub fn nouns() -> Vec<RouteGroup> {
             "Finds jobs by a text in them. Each node searches its own output.",
             super::search::http::routes(),
         ),
-        noun("graphs", "Several jobs in one request, of which later ones wait for earlier ones.", job::graph::routes()),
+        noun(
+            "graphs",
+            "Several jobs in one request, of which later ones wait for earlier ones.",
+            submit::graph::routes(),
+        ),
         noun(
             "definitions",
             "Named jobs and pipelines, started by schedules, webhooks, events or by hand.",
@@ -31,7 +35,7 @@ pub fn nouns() -> Vec<RouteGroup> {
         noun("steps", "Jobs that a running job requests, so that its program can begin again.", step::http::routes()),
         noun("sessions", "Jobs with a terminal. A job with `tty` is one.", terminal::routes()),
         noun("exec", "Commands inside a running job: open one, then exchange input and output.", super::exec::routes()),
-        noun("questions", "What running jobs ask people.", job::question::routes()),
+        noun("questions", "What running jobs ask people.", step::question::routes()),
         noun(
             "arrays",
             "Many tasks of one job. Each task is a job, too: its id is `ARRAY/INDEX`.",

@@ -27,8 +27,8 @@ use super::{job::list::searched, reading::Reading, refuse::bounded, value::Input
 use crate::{
     About,
     handle::LedgerHandle,
-    node::{drain::place_named, inspections::Inspections},
-    parts::Parts,
+    node::drain::place_named,
+    parts::{Parts, inspections::Inspections},
     result::{ApiResult, IndexedResult},
     scope::Scope,
     value::input_access,

@@ -24,8 +24,10 @@ use quorla_node_network::trust::{SealedSecret, SecretError, SecretStore, Trust};
 use crate::{
     About,
     handle::{LedgerHandle, wanted},
-    model::{ModelState, definition::guard_provider_key},
-    parts::Parts,
+    parts::{
+        Parts,
+        models::{ModelCatalog, current_models},
+    },
     people::name_of,
     reading::Reading,
     refuse,
@@ -41,7 +43,7 @@ pub(crate) struct SecretAnswers {
     ledger: LedgerHandle,
     about: Arc<About>,
     trust: Trust,
-    models: Arc<ModelState>,
+    models: Arc<ModelCatalog>,
 }
 
 impl SecretAnswers {
@@ -185,4 +187,24 @@ fn failed(attempt: &str, error: &SecretError) -> ErrorBody {
             ErrorBody::new(ErrorCode::NoQuorum, message).hint("See which voters answer: quorla cluster status")
         }
     }
+}
+
+/// R92: the keys of providers are secrets of `default`, but serve all teams. So a token of that team can't change them.
+async fn guard_provider_key(
+    ledger: &LedgerHandle,
+    catalog: &ModelCatalog,
+    scope: Scope,
+    attempt: &str,
+    name: &str,
+) -> ApiResult<()> {
+    if !scope.has_team || !scope.team.is_default() {
+        return Ok(());
+    }
+    let reading = ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
+    let models = current_models(catalog, &reading)?.models;
+    if models.secrets().all(|secret| secret != name) {
+        return Ok(());
+    }
+    let message = format!("{attempt}: only an administrator of the cluster can change the key of a provider");
+    Err(ErrorBody::new(ErrorCode::Denied, message).hint("Ask one."))
 }

@@ -25,8 +25,12 @@ use quorla_node_network::{endpoint::ClientCredential, gossip::Members, inspectio
 use tokio::sync::watch;
 
 use crate::{
-    handle::LedgerHandle, job::JobViews, node::inspections::Inspections, parts::Parts, refuse::unexpected,
-    result::ApiResult, scope::Scope,
+    handle::LedgerHandle,
+    parts::{Parts, inspections::Inspections},
+    refuse::unexpected,
+    result::ApiResult,
+    scope::Scope,
+    view::JobViews,
 };
 
 use gateways::Gateways;

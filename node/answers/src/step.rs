@@ -4,6 +4,7 @@ mod differs;
 pub(super) mod http;
 mod identity;
 mod order;
+pub(super) mod question;
 pub(super) mod replay;
 pub(super) mod retry;
 pub(super) mod run;
@@ -20,20 +21,22 @@ use quorla_ledger::{
     ids::Fence,
     reply::{self, Refusal},
     step::{Occasion, Requester, StepRecord},
-    version::CLEAN_UP,
 };
 use quorla_node_http::front::Caller;
 use quorla_node_network::trust::Trust;
 
 use crate::{
     handle::LedgerHandle,
-    job::{JobViews, JobWaits, question::answer_question, view::list_row},
     parts::Parts,
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view::{JobViews, failure::uses_clean_up, list_row},
+    wait::JobWaits,
 };
+
+use question::answer_question;
 
 /// Answers requests about the steps of jobs.
 #[derive(Clone)]
@@ -150,11 +153,6 @@ impl StepAnswers {
         });
         Ok((applied_index, page.await?))
     }
-}
-
-/// R59: whether the cluster uses the version that has clean-up steps, fingerprints and shaped failures.
-pub(super) fn uses_clean_up(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(|ledger| ledger.command_version() >= CLEAN_UP)
 }
 
 pub(super) fn shown(reading: &Reading, number: u32, step: StepRecord) -> ApiResult<StepView> {

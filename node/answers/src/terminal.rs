@@ -40,14 +40,14 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{
     handle::LedgerHandle,
-    job::{JobViews, ended::JobWaiters, view},
-    parts::Parts,
+    parts::{Parts, waiters::JobWaiters},
     people::{known_name, name_of},
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
     secret::guard::{self, Sender},
+    view::{self, JobViews},
 };
 
 /// Nodes that one list asks at once.

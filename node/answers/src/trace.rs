@@ -1,5 +1,4 @@
-//! The leader follows the events, and sends the spans of attempts and jobs that have ended (R93). Also adds traces to
-//! views.
+//! The leader follows the events, and sends the spans of attempts and jobs that have ended (R93).
 //!
 //! A leader's progress is not recorded. The next leader begins a little before the time at which it last saw a leader,
 //! and so sends some spans again, with the same ids.
@@ -13,14 +12,18 @@ use std::{
 
 use futures::future::BoxFuture;
 use quorla_actors::leader_tasks::LeaderTask;
-use quorla_api::{JobId, Lineage, MODEL_FUNCTION, ReadLevel, TraceView};
-use quorla_ledger::{Event, Ledger, ids::Fence, units::Millis, version::TRACES};
-use quorla_node_base::config::TRACE_ID;
+use quorla_api::{JobId, Lineage, MODEL_FUNCTION, ReadLevel};
+use quorla_ledger::{Event, ids::Fence, units::Millis};
 use quorla_traces::{ForgottenAttempt, TracedJob, Tracer};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    About, handle::LedgerHandle, job::JobViews, parts::Parts, reading::Reading, result::ApiResult, scope::Scope,
+    handle::LedgerHandle,
+    parts::Parts,
+    reading::Reading,
+    result::ApiResult,
+    scope::Scope,
+    view::{JobViews, keeps_traces},
 };
 
 const ATTEMPT: &str = "build spans";
@@ -219,21 +222,6 @@ impl LeaderTask for SpanSender {
     fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.send_spans())
     }
-}
-
-/// The trace of a job, if this node sends spans or the job's caller has named one.
-pub(super) fn trace_view(ledger: &LedgerHandle, about: &About, lineage: Option<Lineage>) -> Option<Box<TraceView>> {
-    let lineage = lineage?;
-    let sampler = about.tracer.as_ref().filter(|_| keeps_traces(ledger)).map(Tracer::sampler);
-    let sampled = sampler.map(|sampler| sampler.samples(lineage)).or(lineage.caller.map(|(_, sampled)| sampled))?;
-    let id = lineage.trace.to_string();
-    let url = about.trace_url.as_ref().filter(|_| sampled).map(|url| url.replace(TRACE_ID, &id));
-    Some(Box::new(TraceView { id, sampled, url }))
-}
-
-/// R59: whether the cluster uses the version in which jobs have traces.
-pub(super) fn keeps_traces(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(Ledger::command_version) >= TRACES
 }
 
 /// The trace of a job, task or array, if it is still kept.

@@ -12,12 +12,13 @@ use quorla_node_data::files::Files;
 use quorla_node_http::front::Caller;
 use quorla_node_network::endpoint::ClientCredential;
 
-use super::{job::list::summary_of, reading::Reading, refuse, step::run::output_of};
+use super::{reading::Reading, refuse, step::run::output_of};
 use crate::{
     handle::LedgerHandle,
     parts::Parts,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view::summary_of,
 };
 
 /// The maximum number of jobs that are read to find where an input came from.

@@ -3,9 +3,7 @@
 //! Validates and converts their requests, and lists workers. A worker's lease and calls belong to its
 //! [`WorkerSession`].
 
-pub(super) mod call;
 mod failover;
-pub(super) mod function;
 pub(super) mod hosts;
 pub(super) mod http;
 pub(super) mod progress;
@@ -29,10 +27,10 @@ use quorla_client::worker::Failure;
 use quorla_ledger::{
     Ledger, Refusal,
     ids::{Fence, NodeKey, Principal},
-    outcome::{AttemptEnd, Exit, Masked, Progress, Tail, Tails, Usage},
+    outcome::{AttemptEnd, Exit, Masked, Progress, RetryAdvice, Tail, Tails, Usage},
     record::NodeRecord,
     units::{Bytes, Millis},
-    version::{CALLS_WRITE, TELLS_OF_MASKING},
+    version::{CALLS_WRITE, CLEAN_UP, TELLS_OF_MASKING},
 };
 use quorla_node_data::output::Output;
 use quorla_node_http::front::Caller;
@@ -41,23 +39,24 @@ use tokio::time::{Instant, timeout};
 
 use crate::{
     About,
+    convert::function,
     function::{begin_to_keep_functions, keeps_functions, keeps_sources},
     handle::{LedgerHandle, NO_LEADER, NO_LEADER_HINT},
-    job::failure::{self, ended_as_known},
-    parts::Parts,
+    parts::{
+        Parts,
+        hosts::{ANSWER_MAX, WorkerHosts},
+    },
     refuse::bounded,
     result::{ApiResult, IndexedResult},
     scope::Scope,
     secret,
     service::instance_of,
+    view::failure::{self, uses_clean_up, value_bytes_max},
 };
 
-use hosts::WorkerHosts;
 use progress::PendingProgress;
 use stream::Streams;
 
-/// Shorter than a client waits before it tries another node, which would not know the worker.
-const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// How long a poll without a session waits for the worker's former session to be released.
 const LEAVE_MAX: Duration = Duration::from_secs(1);
 /// The delay before a retry that depends on other workers or calls finishing.
@@ -405,6 +404,20 @@ fn printed(text: &str, bytes_omitted: u64) -> Tail {
 
 fn tail(bytes: Vec<u8>) -> Tail {
     Tail { bytes, ..Tail::default() }
+}
+
+/// The end of a call, without the parts that other nodes could not read, or that would prevent a downgrade to their
+/// version (R59).
+fn ended_as_known(ledger: &LedgerHandle, mut end: CallEnd) -> CallEnded {
+    if end.continues && ledger.inspect(|ledger| ledger.node_without(CLEAN_UP).is_some()) {
+        let message = "go on as a new job: a node of the cluster runs an older version".to_owned();
+        end.outcome = CallOutcome::Failed { code: Failure::UNFIT, message };
+    }
+    let mut ended = ended(end, value_bytes_max(ledger));
+    if ended.tails.failure.is_some() && !uses_clean_up(ledger) {
+        (ended.tails.failure, ended.end.advice) = (None, RetryAdvice::ByPolicy);
+    }
+    ended
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use quorla_ledger::record::JobRecord;
 
 use crate::{
     archive::Archiver,
-    job::list::summary_of,
     output::logs,
     people::{fingerprint, name_in_job, name_of},
     reading::Reading,
@@ -15,6 +14,7 @@ use crate::{
     search::error_texts,
     step::{self, replay},
     value::{self, InputAccess},
+    view::summary_of,
 };
 
 impl Archiver {

@@ -15,7 +15,7 @@ use quorla_node_http::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::job::http::{job_at::JobAt, submit::Accepted};
+use crate::{job_at::JobAt, submit::http::Accepted};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

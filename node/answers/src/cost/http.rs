@@ -17,7 +17,7 @@ use quorla_node_http::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::job::http::job_at::JobAt;
+use crate::job_at::JobAt;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

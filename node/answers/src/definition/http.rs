@@ -21,11 +21,8 @@ use serde::{Deserialize, de::IgnoredAny};
 use serde_json::{Value, json};
 
 use crate::{
-    job::http::{
-        job_at::JobAt,
-        submit::{Accepted, submit_one},
-    },
-    worker::http::functions::JobResponse,
+    job_at::JobAt,
+    submit::http::{Accepted, JobResponse, submit_one},
 };
 
 const READ: ReadLevel = ReadLevel::Linearizable;

@@ -15,11 +15,11 @@ use quorla_node_http::front::Caller;
 
 use super::{DefinitionAnswers, refuse};
 use crate::{
-    job::submit::seed,
     people::name_of,
     refuse::{bounded, unexpected},
     result::ApiResult,
     scope::Scope,
+    submit::seed,
     value::reads_all_inputs,
 };
 

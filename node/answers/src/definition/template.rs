@@ -12,7 +12,7 @@ use quorla_ledger::{
     tables,
 };
 
-use crate::{job::convert, reading::Reading, result::ApiResult};
+use crate::{convert, reading::Reading, result::ApiResult};
 
 pub(super) fn template(definition: &Definition) -> Template {
     let mut job = definition.job.clone().name(&definition.name);

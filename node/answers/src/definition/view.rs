@@ -16,16 +16,12 @@ use quorla_ledger::{
 use super::{calendar, refuse, warnings::DefinitionStatus};
 use crate::{
     definition::DefinitionAnswers,
-    job::{
-        list::summary_of,
-        view::{self, list_row},
-        waiting::shown_pause,
-    },
     people::{known_name, name_of},
     reading::Reading,
     refuse::bounded,
     result::ApiResult,
     scope::Scope,
+    view::{self, list_row, summary_of, waiting::shown_pause},
 };
 
 impl DefinitionAnswers {

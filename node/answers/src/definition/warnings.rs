@@ -9,7 +9,7 @@ use quorla_ledger::{
 
 use crate::{
     definition::DefinitionAnswers, model::definition::model_warnings, notify::notify_warnings, reading::Reading,
-    result::ApiResult,
+    result::ApiResult, secret::users::secrets_of,
 };
 
 /// The state of the definition that the warnings are about.
@@ -48,17 +48,6 @@ impl DefinitionAnswers {
         warnings.extend(self.ledger.inspect(|ledger| of_cluster(ledger, reading.team(), definition, standing.owner)));
         Ok(warnings.into_iter().collect())
     }
-}
-
-/// The names of all secrets that a definition needs.
-pub(crate) fn secrets_of(definition: &Definition) -> impl Iterator<Item = &String> {
-    let hook = if let Some(Trigger::Hook(hook)) = &definition.on { Some(&hook.secret) } else { None };
-    definition
-        .jobs()
-        .flat_map(|job| job.secrets.values().chain(&job.notify_secret))
-        .chain(hook)
-        .chain(&definition.hook_options.old_secret)
-        .chain(definition.models.iter().flat_map(|models| models.providers()).flat_map(|provider| &provider.secret))
 }
 
 /// The warnings that need no cluster.

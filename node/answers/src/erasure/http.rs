@@ -14,7 +14,10 @@ use quorla_node_http::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::job::http::{JobsQuery, job_at::JobAt, query_of};
+use crate::{
+    job::http::{JobsQuery, query_of},
+    job_at::JobAt,
+};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

@@ -13,7 +13,7 @@ use quorla_ledger::{
 };
 use quorla_node_base::identity::KeyId;
 
-use crate::{job::view, reading::NodeNames};
+use crate::{reading::NodeNames, view};
 
 /// An event's kind, subject and detail.
 pub(crate) struct EventDescription {

@@ -15,8 +15,6 @@ use quorla_node_http::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::worker::http::functions as calls;
-
 const READ: ReadLevel = ReadLevel::Linearizable;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -27,7 +25,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::new(GET, "/v1/functions/{name}", "get_function", "Show a function and its versions", info),
         Route::new(DELETE, "/v1/functions/{name}", "remove_function", "Remove its descriptions and defaults", remove),
     ];
-    routes.extend(calls::routes());
+    routes.extend(super::calls::routes());
     routes
 }
 

@@ -25,12 +25,13 @@ use quorla_node_http::front::Caller;
 
 use crate::{
     handle::LedgerHandle,
-    job::{list::matching, submit::seed},
+    job::list::matching,
     parts::Parts,
     reading::{Reading, Span},
     result::{ApiResult, IndexedResult},
     scope::Scope,
     secret::guard::{self, Sender},
+    submit::seed,
 };
 
 /// In a cursor, the time at which its walk began follows this.

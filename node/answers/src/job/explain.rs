@@ -15,20 +15,21 @@ use quorla_ledger::{
 };
 
 use crate::{
-    array,
-    cost::shown::budget_awaited_below,
-    job::{
-        JobAnswers,
-        stalled::why_stalled,
-        view,
-        waiting::{NoRecords, TOO_OLD_FOR_FILES, details, paused_words, shown_pause, why_queued, words},
-    },
+    job::{JobAnswers, stalled::why_stalled},
     node::drain,
     people::{name_of, submitter_name},
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view::{
+        self, array,
+        cost::budget_awaited_below,
+        waiting::{
+            NoRecords, OTHER_CODE, RUNS_SUSPECT, TAKEN_OVER, TOO_OLD_FOR_FILES, details, paused_words, shown_pause,
+            why_queued, why_receiving, words,
+        },
+    },
 };
 
 /// How many open questions are searched.
@@ -202,7 +203,7 @@ impl JobAnswers {
         let mut unread = below(job);
         for _ in 0..QUESTIONS_LOOKED_AT_MAX {
             let Some(step) = unread.pop() else { break };
-            if let Some(why) = reading.job(step)?.as_ref().and_then(super::waiting::why_receiving) {
+            if let Some(why) = reading.job(step)?.as_ref().and_then(why_receiving) {
                 return Ok(Some(why));
             }
             unread.extend(below(step));
@@ -360,7 +361,7 @@ pub(crate) fn rejected(ledger: &Ledger, node: &NodeView<'_>, rejection: &Rejecti
     };
     match rejection {
         Rejection::NodeIsDown => plain(RejectionReason::Down, "it has stopped, or its lease ran out".into()),
-        Rejection::TakenOver => plain(RejectionReason::Stopping, super::waiting::TAKEN_OVER.into()),
+        Rejection::TakenOver => plain(RejectionReason::Stopping, TAKEN_OVER.into()),
         Rejection::DiskIsLow => plain(RejectionReason::DiskLow, DISK_IS_LOW.into()),
         Rejection::NodeIsDraining => match &record.drain {
             Some(drain) => plain(RejectionReason::Draining, drain::words("it", drain, ledger.clock())),
@@ -394,8 +395,8 @@ pub(crate) fn rejected(ledger: &Ledger, node: &NodeView<'_>, rejection: &Rejecti
             };
             NodeRejection { shortage, ..plain(reason, format!("{what}: needs {needs}, {has}")) }
         }
-        Rejection::RunsSuspect => plain(RejectionReason::TooBusy, super::waiting::RUNS_SUSPECT.into()),
-        Rejection::OtherCode => plain(RejectionReason::LabelDiffers, super::waiting::OTHER_CODE.into()),
+        Rejection::RunsSuspect => plain(RejectionReason::TooBusy, RUNS_SUSPECT.into()),
+        Rejection::OtherCode => plain(RejectionReason::LabelDiffers, OTHER_CODE.into()),
         Rejection::TeamsAreNotSeparated => plain(
             RejectionReason::LabelDiffers,
             "it can neither give each team a user nor make a sandbox, so it takes only jobs of the team default".into(),

@@ -1,8 +1,5 @@
 //! HTTP routes that find, wait for, cancel, pause and retry jobs.
 
-pub(crate) mod job_at;
-pub(crate) mod submit;
-
 use quorla_api::{
     Cancel, Cancelled, ChangeJobs, ChangedJobs, JobChange, JobExplanation, JobHistory, JobPage, JobQuery, JobState,
     JobValue, JobView, ListOrder, ListQuery, PauseJob, Paused, ReadLevel, Reply, Request, Retry, ValuePart, ValueQuery,
@@ -19,16 +16,17 @@ use quorla_node_http::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::output::http::read as read_logs;
-
-use job_at::{JobAt, job_named};
-use submit::Accepted;
+use crate::{
+    job_at::{JobAt, job_named},
+    output::http::read as read_logs,
+    submit::http::{Accepted, submit},
+};
 
 const READ: ReadLevel = ReadLevel::Linearizable;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::new(POST, "/v1/jobs", "submit_job", "Submit a job, or many as lines", submit::submit)
+        Route::new(POST, "/v1/jobs", "submit_job", "Submit a job, or many as lines", submit)
             .tried_with(r#"{"command": ["echo", "hi"]}"#),
         Route::new(GET, "/v1/jobs", "list_jobs", "List jobs, a page at a time", list)
             .tried_with("?state=queued,running&limit=10"),

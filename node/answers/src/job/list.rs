@@ -21,17 +21,14 @@ use quorla_api::{
 use quorla_ledger::{array::StoredArray, ids::NodeId, record::JobRecord, tables::Table};
 
 use crate::{
-    array,
     handle::LedgerHandle,
-    job::{
-        JobAnswers,
-        view::{self, list_row},
-    },
+    job::JobAnswers,
     node::drain::place_named,
     reading::{Reading, ScannedRecord, Span},
     refuse::{self, bounded},
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view::{self, array, list_row, summary_of},
 };
 
 use walked::{TableScan, first_of};
@@ -309,15 +306,6 @@ fn matches(reading: &Reading, prefix: &str) -> ApiResult<PrefixMatch> {
     })?;
     let more = found.len() > most;
     Ok(PrefixMatch { jobs: found.into_iter().take(most).collect::<Result<_, _>>()?, more })
-}
-
-/// A job or an array as a row, if it is kept.
-pub(crate) fn summary_of(reading: &Reading, job: JobId) -> ApiResult<Option<JobSummary>> {
-    if let Some(kept) = reading.array(job)? {
-        return Ok(Some(array::summary(reading, &kept)));
-    }
-    let Some(record) = reading.job(job)? else { return Ok(None) };
-    Ok(Some(list_row(reading, &record, &reading.names_of(view::last_node(&record).into_iter())?)))
 }
 
 /// The smallest random part whose text begins with this prefix: five bits a character, 80 in all.

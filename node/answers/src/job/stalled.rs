@@ -4,7 +4,7 @@ use quorla_actors::kind::process::Stall;
 use quorla_api::{ReadLevel, Stuck, StuckGroup, StuckReason, amount::size, limits::STUCK_GROUPS_MAX};
 use quorla_ledger::record::{JobRecord, JobState};
 
-use crate::{handle::LedgerHandle, node::inspections::Inspections, result::ApiResult, scope::Scope};
+use crate::{handle::LedgerHandle, parts::inspections::Inspections, result::ApiResult, scope::Scope};
 
 /// How many stalled attempts one answer looks up.
 const LOOKED_UP_MAX: usize = 1_000;

@@ -31,15 +31,17 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::{sync::Mutex, time::Instant};
 
-use super::{JobViews, http::job_at::JobAt, question};
 use crate::{
     about::About,
     handle::LedgerHandle,
+    job_at::JobAt,
     parts::Parts,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
     service::instance_of,
+    step::question,
+    view::JobViews,
 };
 
 /// No secret can have this name, so no other keyed hash gives the key.

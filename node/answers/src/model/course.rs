@@ -29,7 +29,7 @@ use super::{
     repeats::Series,
     workers::{Claim, ModelCall},
 };
-use crate::{model::definition::current_models, scope::Scope, team::team_name, worker::not_opened};
+use crate::{parts::models::current_models, scope::Scope, team::team_name, worker::not_opened};
 
 /// How long a step outlives its caller's connection, so that the library's first retry still finds it. OpenAI's libraries
 /// pause for up to 0.5 s at first, and double that up to 8 s.
@@ -108,7 +108,7 @@ impl<'a> ModelExchange<'a> {
         let calling =
             asked.attempt.map(|attempt| answers.calling_job(scope, attempt)).transpose().map_err(model_error)?;
         let scope = scope.in_team(calling.as_ref().map_or(scope.team, |calling| calling.team));
-        let models = current_models(&answers.models, &reading).map_err(model_error)?.models;
+        let models = current_models(&answers.models.catalog, &reading).map_err(model_error)?.models;
         let providers = prompt.providers_among(answers.providers_for(scope, &models, prompt.name())?)?;
         let mut labels =
             calling.as_ref().map_or(Ok(BTreeMap::new()), |calling| calling.labels(&reading)).map_err(model_error)?;
@@ -230,7 +230,7 @@ impl<'a> ModelExchange<'a> {
         };
         let asked = async {
             resolved?;
-            self.answers.models.providers.answer(&self.prompt, &self.providers, &tries).await
+            self.answers.models.catalog.providers.answer(&self.prompt, &self.providers, &tries).await
         };
         // R91: if either of the other two branches wins, the first is dropped, which closes the connection to the
         // provider.

@@ -1,22 +1,16 @@
 //! The definition `models`: who may change it (R92), what it warns of, and which of its names a team may use.
 
-use std::sync::atomic::Ordering;
-
 use quorla_api::{
     ANY_MODEL_OR_TEAM, DEFAULT_TEAM, DefinitionChange, DefinitionRequest, ErrorBody, ErrorCode, MODELS_DEFINITION,
-    ModelProvider, Models, ProviderHealth, ReadLevel, TeamId, TokenRole, nearest,
+    ModelProvider, Models, ReadLevel, TokenRole, nearest,
 };
-use quorla_ledger::{
-    definition::{DefinitionRecord, VersionRecord},
-    tables,
-};
-use quorla_models::{ModelError, ProviderReport};
-use quorla_node_base::metrics;
+use quorla_models::ModelError;
 use quorla_node_http::front::Caller;
 
 use crate::{
     handle::LedgerHandle,
-    model::{ModelAnswers, ModelState},
+    model::ModelAnswers,
+    parts::models::{ModelCatalog, current, current_models},
     reading::Reading,
     result::ApiResult,
     scope::Scope,
@@ -26,13 +20,6 @@ use crate::{
 
 /// How many bytes of an unknown name an error quotes.
 const NAME_SHOWN_BYTES_MAX: usize = 200;
-
-/// The models of the cluster. Empty if it has none.
-#[derive(Default)]
-pub(super) struct AppliedModels {
-    pub(super) models: Models,
-    pub(super) at_ms: u64,
-}
 
 impl ModelAnswers {
     /// To a team that may not use a name, that name does not exist.
@@ -99,41 +86,10 @@ pub(crate) async fn guard_models(
     }
 }
 
-/// R92: the keys of providers are secrets of `default`, but serve all teams. So a token of that team can't change them.
-pub(crate) async fn guard_provider_key(
-    ledger: &LedgerHandle,
-    desk: &ModelState,
-    scope: Scope,
-    attempt: &str,
-    name: &str,
-) -> ApiResult<()> {
-    if !scope.has_team || !scope.team.is_default() {
-        return Ok(());
-    }
-    let reading = ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
-    let models = current_models(desk, &reading)?.models;
-    if models.secrets().all(|secret| secret != name) {
-        return Ok(());
-    }
-    let message = format!("{attempt}: only an administrator of the cluster can change the key of a provider");
-    Err(ErrorBody::new(ErrorCode::Denied, message).hint("Ask one."))
-}
-
-pub(super) fn current_models(desk: &ModelState, reading: &Reading) -> ApiResult<AppliedModels> {
-    let version = current(reading, TeamId::DEFAULT)?;
-    let applied = version
-        .and_then(|version| Some(AppliedModels { at_ms: version.at.0, models: *version.template.definition.models? }));
-    let applied = applied.unwrap_or_default();
-    if desk.applied_ms.fetch_max(applied.at_ms, Ordering::Relaxed) < applied.at_ms {
-        forget_former_providers(desk, &applied.models);
-    }
-    Ok(applied)
-}
-
 /// Warnings about valid models that will not work as they seem to. Missing secrets are reported as for any definition.
 pub(crate) fn model_warnings(
     ledger: &LedgerHandle,
-    desk: &ModelState,
+    catalog: &ModelCatalog,
     reading: &Reading,
     models: &Models,
 ) -> ApiResult<Vec<String>> {
@@ -147,7 +103,7 @@ pub(crate) fn model_warnings(
             unpriced.map(|provider| format!("{} of {name} has no price, so budgets refuse it", provider.model)),
         );
     }
-    let before = current_models(desk, reading)?.models;
+    let before = current_models(catalog, reading)?.models;
     let mut new: Vec<&str> = models.secrets().filter(|secret| before.secrets().all(|known| known != *secret)).collect();
     new.sort_unstable();
     new.dedup();
@@ -158,21 +114,4 @@ pub(crate) fn model_warnings(
         }
     }
     Ok(warnings)
-}
-
-fn forget_former_providers(desk: &ModelState, models: &Models) {
-    let providers = &desk.providers;
-    // A gauge can't be removed, and must not keep saying that a breaker is open.
-    for report in providers.reports() {
-        metrics::set_breaker(&ProviderReport { health: ProviderHealth::default(), ..report });
-    }
-    providers.keep_only(models);
-    providers.reports().iter().for_each(metrics::set_breaker);
-}
-
-/// R76: all teams use the models, so this reads past the caller's team.
-fn current(reading: &Reading, team: TeamId) -> ApiResult<Option<VersionRecord>> {
-    let record: Option<DefinitionRecord> = reading.record(&tables::definition(team, MODELS_DEFINITION))?;
-    record
-        .map_or(Ok(None), |record| reading.record(&tables::definition_version(team, MODELS_DEFINITION, record.version)))
 }

@@ -73,7 +73,7 @@ impl Host for Tries<'_> {
             open.span.error = (outcome != TryOutcome::Answered).then(|| outcome.as_str().to_owned());
         }
         metrics::count_model_try(self.model, ended.provider, outcome, billed);
-        let reports = self.answers.models.providers.reports();
+        let reports = self.answers.models.catalog.providers.reports();
         reports.iter().filter(|report| report.provider == *ended.provider).for_each(metrics::set_breaker);
         self.note(ended, billed);
         refund(&self.answers.ledger, self.in_ledger(ended), used(billed, ended.provider)).await;

@@ -20,13 +20,7 @@ use quorla_node_http::front::{EarlierTries, passes};
 use tokio::time::{Instant, sleep};
 
 use super::{ATTEMPT, parts, repeats::Series};
-use crate::{
-    job::{convert, submit::seed},
-    model::ModelAnswers,
-    refuse,
-    result::ApiResult,
-    scope::Scope,
-};
+use crate::{convert, model::ModelAnswers, refuse, result::ApiResult, scope::Scope, submit::seed};
 
 /// How long a request waits for a leader.
 const PATIENCE: Duration = Duration::from_secs(15);

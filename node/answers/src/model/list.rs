@@ -18,11 +18,7 @@ use quorla_node_http::{
 
 use super::record::{Placeholder, kept_answer};
 use crate::{
-    model::{ModelAnswers, definition::current_models},
-    refuse,
-    result::ApiResult,
-    scope::Scope,
-    team::team_name,
+    model::ModelAnswers, parts::models::current_models, refuse, result::ApiResult, scope::Scope, team::team_name,
     value::input_access,
 };
 
@@ -53,7 +49,7 @@ async fn list(asked: RequestContext, (): ()) -> Answer<Found<ModelList>> {
 impl ModelAnswers {
     pub(super) async fn list_models(&self, attempt: &str, scope: Scope, with_health: bool) -> ApiResult<ModelList> {
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
-        let applied = current_models(&self.models, &reading)?;
+        let applied = current_models(&self.models.catalog, &reading)?;
         let models = &applied.models;
         let team = team_name(&self.ledger, scope.team).unwrap_or_else(|| DEFAULT_TEAM.to_owned());
         let nodes = if with_health && !models.names.is_empty() { self.provider_reports().await } else { Vec::new() };
@@ -103,7 +99,7 @@ impl ModelAnswers {
         let others =
             others.values().map(|node| NodeReports { node: node.name.clone(), reports: node.providers.clone() });
         others
-            .chain([NodeReports { node: self.about.node.clone(), reports: self.models.providers.reports() }])
+            .chain([NodeReports { node: self.about.node.clone(), reports: self.models.catalog.providers.reports() }])
             .collect()
     }
 }

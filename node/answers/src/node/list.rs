@@ -7,7 +7,8 @@ use quorla_node_base::identity::KeyId;
 use quorla_platform::transport::Peer;
 
 use crate::{
-    node::{NodeAnswers, drain, inspections::InspectionsByNode, state},
+    node::{NodeAnswers, drain, state},
+    parts::inspections::InspectionsByNode,
     result::IndexedResult,
     scope::Scope,
 };

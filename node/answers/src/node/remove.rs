@@ -14,10 +14,10 @@ use quorla_platform::transport::Peer;
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    cluster::members::{hand_over, leading, leading_in, not_leading},
     node::{
         NodeAnswers,
         drain::{node_asked_for, unknown_node},
+        leader::{hand_over, leading, leading_in, not_leading},
     },
     refuse::{self, bounded},
     result::{ApiResult, IndexedResult},

@@ -8,7 +8,7 @@ use quorla_api::{JobId, JobPhase, JobState, JobView, NotifyFormat};
 use quorla_ledger::record::JobRecord;
 use serde_json::{Value, json};
 
-use crate::{job::view, reading::NodeNames};
+use crate::{reading::NodeNames, view};
 
 /// A reason or a question in a chat. Escaped, two of them still fit Discord's 2,000 characters, the lowest limit.
 const TEXT_CHARACTERS_MAX: usize = 300;

@@ -14,12 +14,7 @@ use quorla_output_store::{PAGE_BYTES_MAX, Page, Rest};
 use tokio::time::{Instant, timeout};
 
 use super::{OutputPageBuilder, PageStep, missing_of, not_read};
-use crate::{
-    job::{ended::Listener, stranded},
-    output::OutputAnswers,
-    reading::Reading,
-    result::ApiResult,
-};
+use crate::{output::OutputAnswers, parts::waiters::Listener, reading::Reading, result::ApiResult, view::stranded};
 
 /// The pause between tries to reach an unreachable node.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);

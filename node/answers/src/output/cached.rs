@@ -5,7 +5,7 @@ use quorla_ledger::record::{AttemptRecord, JobRecord, Placed};
 use tokio::time::Instant;
 
 use super::{OutputPageBuilder, PageStep};
-use crate::{job::ended::Listener, output::OutputAnswers, reading::Reading, result::ApiResult};
+use crate::{output::OutputAnswers, parts::waiters::Listener, reading::Reading, result::ApiResult};
 
 impl OutputAnswers {
     /// Short output is in the ledger. Longer output comes from the first job's node, or from the copy that it has saved.

@@ -4,7 +4,7 @@ use quorla_api::{FollowQuery, GapReason, OutputGap, OutputPiece, OutputPlace, Ou
 use quorla_ledger::record::{AttemptRecord, Course, JobRecord};
 
 use super::{OutputPageBuilder, PageStep, writes::may_have_written};
-use crate::{reading::Reading, result::ApiResult, worker::call};
+use crate::{reading::Reading, result::ApiResult, view::call};
 
 impl OutputPageBuilder {
     /// Adds the output of a call. No node has more of it, so there is no waiting once the call has ended.

@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::job::http::job_at::JobAt;
+use crate::job_at::JobAt;
 
 /// The pause before an unreachable node is asked again.
 const AWAY_PAUSE: Duration = Duration::from_millis(500);

@@ -4,13 +4,12 @@ use quorla_api::{JobId, JobLogs, LogsQuery, Reply};
 use quorla_ledger::record::{AttemptRecord, Course, JobRecord};
 
 use crate::{
-    job::view,
     output::OutputAnswers,
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    worker::call,
+    view::{self, call},
 };
 
 impl OutputAnswers {

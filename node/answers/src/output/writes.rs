@@ -10,7 +10,7 @@ use quorla_ledger::{
 use tokio::time::{Instant, timeout_at};
 
 use super::{OutputPageBuilder, PageStep};
-use crate::{job::ended::Listener, output::OutputAnswers, reading::Reading, result::ApiResult, worker::call};
+use crate::{output::OutputAnswers, parts::waiters::Listener, reading::Reading, result::ApiResult, view::call};
 
 /// The interval between checks whether a running call has begun to write. Most never do, and no node announces it.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);

@@ -17,7 +17,7 @@ use quorla_api::{
 use quorla_consensus::Consensus;
 use quorla_ledger::{Event, units::Millis};
 
-use crate::{job::view, reading::Reading, result::ApiResult, scope::Scope};
+use crate::{reading::Reading, result::ApiResult, scope::Scope, view};
 
 const MINUTE_MS: u64 = 60_000;
 /// Events that one request counts. If there are more, the older ones are left out.

@@ -16,11 +16,15 @@ use quorla_ledger::{Ledger, record, stuck::UnplaceableLine};
 use tokio::time::Instant;
 
 use crate::{
-    job::{explain::rejected, list::summary_of, waiting::shown_pause},
+    job::explain::rejected,
     overview::OverviewAnswers,
     people::named_pause,
     reading::Reading,
     result::ApiResult,
+    view::{
+        summary_of,
+        waiting::{shown_pause, stuck_group},
+    },
 };
 
 /// Definitions whose newest run is looked at.
@@ -93,7 +97,7 @@ impl OverviewAnswers {
                 since_ms: job.map_or(0, JobId::time_ms).max(pause.since_ms),
                 why: paused_words(&pause, "the queue"),
                 paused: Some(pause),
-                ..group(StuckReason::QueueIsPaused, reading.team_name(team), &queue.name, queue.counts.waiting)
+                ..stuck_group(StuckReason::QueueIsPaused, reading.team_name(team), &queue.name, queue.counts.waiting)
             })
         });
         groups.collect()
@@ -120,7 +124,7 @@ impl OverviewAnswers {
                 since_ms: pause.since_ms,
                 why: paused_words(&pause, if jobs == 1 || id.is_array() { "it" } else { "the oldest of them" }),
                 paused: Some(pause),
-                ..group(StuckReason::JobIsPaused, team, &queue, jobs)
+                ..stuck_group(StuckReason::JobIsPaused, team, &queue, jobs)
             });
         }
         Ok((groups, queues.iter().any(|(job, _)| job.is_none())))
@@ -146,7 +150,7 @@ impl OverviewAnswers {
             since_ms: run.ended_ms.unwrap_or(run.submitted_ms),
             why: reason.map_or_else(|| what.clone(), |reason| format!("{what}: {reason}")),
             step: step.map(|step| step.name.clone()),
-            ..group(StuckReason::RunFailed, run.team.clone(), &run.queue, 1)
+            ..stuck_group(StuckReason::RunFailed, run.team.clone(), &run.queue, 1)
         }))
     }
 
@@ -162,12 +166,6 @@ fn failure(job: JobView) -> Option<String> {
     let tasks =
         job.tasks.map(|tasks| format!("{} of {} tasks did not succeed", tasks.all() - tasks.succeeded, tasks.all()));
     tasks.or(job.reason)
-}
-
-pub(crate) fn group(reason: StuckReason, team: Option<String>, queue: &str, jobs: u64) -> StuckGroup {
-    let why = String::new();
-    let queue = queue.to_owned();
-    StuckGroup { reason, why, jobs, job: None, name: None, queue, since_ms: 0, paused: None, step: None, team }
 }
 
 fn unplaceable(reading: &Reading, ledger: &Ledger, line: &UnplaceableLine<'_>) -> StuckGroup {
@@ -200,7 +198,7 @@ fn unplaceable(reading: &Reading, ledger: &Ledger, line: &UnplaceableLine<'_>) -
         job: Some(line.job),
         name,
         why,
-        ..group(reason, reading.team_name(line.demand.team), line.queue, line.jobs)
+        ..stuck_group(reason, reading.team_name(line.demand.team), line.queue, line.jobs)
     }
 }
 

@@ -13,13 +13,13 @@ use quorla_node_base::metrics;
 use tokio::time::Instant;
 
 use crate::{
-    job::view,
     queue::{
         QueueAnswers,
         flow::{Flows, Tally},
     },
     reading::Reading,
     scope::Scope,
+    view,
 };
 
 /// Up to this many events are read directly; more are read in `block_in_place`, so that other tasks keep running.

@@ -20,7 +20,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::job::http::{job_at::job_named, labels};
+use crate::{job::http::labels, job_at::job_named};
 
 pub(crate) fn routes() -> Vec<Route> {
     let summary = "Find a text in the names, errors, inputs, results and output of jobs";

@@ -13,11 +13,11 @@ use quorla_search::{Text, unescaped};
 
 use crate::{
     handle::LedgerHandle,
-    job::view,
     reading::{NodeNames, Reading},
     result::ApiResult,
     step::run::output_of,
     value::InputAccess,
+    view,
 };
 
 const NAME: u64 = 0;

@@ -18,9 +18,7 @@ use quorla_ledger::{
 use quorla_node_http::front::Caller;
 use quorla_node_network::endpoint::ClientCredential;
 
-use crate::{
-    definition::warnings::secrets_of, handle::LedgerHandle, reading::Reading, result::ApiResult, scope::Scope,
-};
+use crate::{handle::LedgerHandle, reading::Reading, result::ApiResult, scope::Scope, secret::users::secrets_of};
 
 /// Who asks.
 #[derive(Clone, Copy)]

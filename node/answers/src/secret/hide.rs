@@ -78,7 +78,7 @@ pub(crate) fn in_end(mask: &Mask, end: &mut CallEnd) -> Masked {
     if is_broken {
         let message = "the result or the state contains a secret of the worker, and is not valid JSON without it";
         end.outcome = CallOutcome::Failed { code: Failure::UNFIT, message: message.to_owned() };
-        end.failure = Some(crate::job::failure::unfit_result(message));
+        end.failure = Some(crate::view::failure::unfit_result(message));
         return Masked::NOTHING;
     }
     masked

@@ -2,11 +2,10 @@
 
 use std::ops::ControlFlow;
 
-use quorla_api::ListOrder;
+use quorla_api::{Definition, ListOrder, Trigger};
 use quorla_ledger::tables::Table;
 
 use crate::{
-    definition::warnings::secrets_of,
     reading::{Reading, Span},
     result::ApiResult,
 };
@@ -52,4 +51,15 @@ pub(crate) fn users(reading: &Reading, secret: &str) -> ApiResult<Vec<String>> {
 fn needs(spec: &quorla_ledger::spec::JobSpec, secret: &str) -> bool {
     let to_notify = spec.notify_options.as_ref().and_then(|options| options.secret.as_ref());
     spec.secrets.values().chain(to_notify).any(|name| name == secret)
+}
+
+/// The names of all secrets that a definition needs.
+pub(crate) fn secrets_of(definition: &Definition) -> impl Iterator<Item = &String> {
+    let hook = if let Some(Trigger::Hook(hook)) = &definition.on { Some(&hook.secret) } else { None };
+    definition
+        .jobs()
+        .flat_map(|job| job.secrets.values().chain(&job.notify_secret))
+        .chain(hook)
+        .chain(&definition.hook_options.old_secret)
+        .chain(definition.models.iter().flat_map(|models| models.providers()).flat_map(|provider| &provider.secret))
 }

@@ -4,7 +4,7 @@ use quorla_api::{StuckGroup, StuckReason, limits::STUCK_GROUPS_MAX, plain::Plain
 use quorla_ledger::{ids::TeamId, service::Service};
 
 use super::view::FailedInstance;
-use crate::{overview::stuck::group, reading::Reading, result::ApiResult, service::ServiceAnswers};
+use crate::{reading::Reading, result::ApiResult, service::ServiceAnswers, view::waiting::stuck_group};
 
 struct StuckService {
     team: TeamId,
@@ -39,7 +39,7 @@ impl StuckService {
             job: trouble.job,
             name: Some(record.name.clone()),
             since_ms: trouble.at.0,
-            ..group(StuckReason::InstancesKeepFailing, None, "", 1)
+            ..stuck_group(StuckReason::InstancesKeepFailing, None, "", 1)
         };
         Some(Self { team: record.team, row, failed: FailedInstance::of_stuck(service)? })
     }

@@ -9,12 +9,11 @@ use quorla_api::{
 use quorla_ledger::{
     ids::NodeKey,
     outcome::Tail,
-    record::JobRecord,
-    service::{Duty, LiveInstance, Probe, Service, UpdateJob, UpdateStage},
+    service::{Duty, LiveInstance, Service, UpdateJob, UpdateStage},
     units::Millis,
 };
 
-use crate::{handle::LedgerHandle, reading::Reading, result::ApiResult, service::ServiceAnswers};
+use crate::{reading::Reading, result::ApiResult, service::ServiceAnswers};
 
 /// Lines that are shown of each stream of a failed instance.
 const LINES_MAX: usize = 10;
@@ -160,30 +159,6 @@ impl ServiceAnswers {
             .filter_map(|member| Some((NodeKey(member.key.0), member.address.rsplit_once(':')?.0.to_owned())))
             .collect()
     }
-}
-
-/// What the update of a service is waiting for. `None` for any other job, and for an update that has ended.
-pub(crate) fn progress_of_update(ledger: &LedgerHandle, record: &JobRecord) -> Option<String> {
-    let service = record.updated_service().filter(|_| !record.state.is_ended())?;
-    let now = ledger.time();
-    ledger.inspect(|ledger| ledger.service_by_id(service)?.progress(now))
-}
-
-/// Why a running instance takes no new work. `None` if it does, and for any other job.
-pub(crate) fn why_not_serving(record: &JobRecord) -> Option<String> {
-    let instance = record.instance()?;
-    Some(match instance.duty {
-        Duty::Leaving { .. } => "it finishes its work, and is then stopped".to_owned(),
-        _ if !instance.why.is_empty() => {
-            format!("it is not ready, because its health check fails: {}", instance.why)
-        }
-        _ if !instance.is_ready && instance.terms.probe == Probe::Worker => {
-            "it is not ready, because it has no registered worker".to_owned()
-        }
-        _ if !instance.is_ready => "it is not ready yet".to_owned(),
-        Duty::Kept => "it has old code, and is kept for the calls that began there".to_owned(),
-        Duty::Serving => return None,
-    })
 }
 
 /// Where the ready instances listen, by number. Those of nodes that gossip does not know are left out.

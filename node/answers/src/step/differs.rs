@@ -196,7 +196,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::job::convert::spec;
+    use crate::convert::spec;
 
     #[test]
     fn a_refusal_names_the_place_that_differs_and_both_values() {

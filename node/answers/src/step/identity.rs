@@ -100,7 +100,7 @@ fn sorted(value: Value) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::job::convert;
+    use crate::convert;
 
     #[test]
     fn the_order_of_keys_does_not_change_a_step() {

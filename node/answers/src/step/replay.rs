@@ -21,7 +21,8 @@ use crate::{
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    step::{StepAnswers, uses_clean_up},
+    step::StepAnswers,
+    view::failure::uses_clean_up,
 };
 
 /// A page ends with the step that takes it beyond this many bytes.

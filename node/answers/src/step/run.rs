@@ -20,12 +20,17 @@ use super::{
     spec::InheritanceSource,
 };
 use crate::{
-    job::{convert, failure::value_bytes_max, question, submit::seed, view},
+    convert,
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    step::{StepAnswers, uses_clean_up},
+    step::{StepAnswers, question},
+    submit::seed,
+    view::{
+        self,
+        failure::{uses_clean_up, value_bytes_max},
+    },
     worker,
 };
 

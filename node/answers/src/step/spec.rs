@@ -8,13 +8,7 @@ use quorla_api::{
 use quorla_ledger::{command::Undo, ids::NodeId, limits::RESERVED_LABEL_PREFIX, record::JobRecord, spec::JobSpec};
 
 use super::identity;
-use crate::{
-    job::{convert, submit::check_job},
-    refuse,
-    result::ApiResult,
-    scope::Scope,
-    step::StepAnswers,
-};
+use crate::{convert, refuse, result::ApiResult, scope::Scope, step::StepAnswers, submit::check_job};
 
 /// The jobs from which a command may inherit.
 #[derive(Clone, Copy)]

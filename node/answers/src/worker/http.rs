@@ -1,8 +1,6 @@
 //! HTTP routes for workers, the programs that run functions. A worker registers, polls for calls, and reports how they
 //! ended.
 
-pub(crate) mod functions;
-
 use axum::http::StatusCode;
 use quorla_api::{
     CallEnd, CallOutput, CallProgress, CallWrite, OpenWorker, ParseRequestIdError, ReadLevel, Reply, ReportOutput,

@@ -3,8 +3,8 @@
 use quorla_api::{JobId, JobSummary, ListQuery, limits::LIST_RECORDS_MAX};
 use quorla_ledger::ids::NodeId;
 
-use super::{JobPageSelector, lengths, span, summary_of, wide};
-use crate::{reading::Reading, refuse::bounded, result::ApiResult};
+use super::{JobPageSelector, lengths, span, wide};
+use crate::{reading::Reading, refuse::bounded, result::ApiResult, view::summary_of};
 
 /// The number of jobs in one batch. It can have as many tasks in addition.
 const ROWS: usize = 500;

@@ -3,7 +3,6 @@
 use quorla_api::{JobId, SkipReason, StuckGroup, StuckReason, limits::STUCK_GROUPS_MAX};
 use quorla_ledger::{definition::DefinitionRecord, record::JobState};
 
-use super::group;
 use crate::{
     definition::{
         health::{SkippedRuns, skipping},
@@ -12,6 +11,7 @@ use crate::{
     overview::OverviewAnswers,
     reading::Reading,
     result::ApiResult,
+    view::waiting::stuck_group,
 };
 
 impl OverviewAnswers {
@@ -39,7 +39,7 @@ impl OverviewAnswers {
             name: Some(record.name.clone()),
             since_ms: at.0,
             why: "its newest run failed, and retention has removed it since".to_owned(),
-            ..group(StuckReason::RunFailed, reading.team_name(record.team), &outcome.queue, 1)
+            ..stuck_group(StuckReason::RunFailed, reading.team_name(record.team), &outcome.queue, 1)
         }))
     }
 
@@ -68,7 +68,7 @@ impl OverviewAnswers {
                 name: Some(job.name.clone()),
                 since_ms: first.map_or(job.submitted_ms, |first| first.assigned_ms),
                 why: format!("it keeps restarting: {} attempts in a row ended soon{how}", record.failures),
-                ..group(StuckReason::KeepsRestarting, job.team.clone(), &job.queue, 1)
+                ..stuck_group(StuckReason::KeepsRestarting, job.team.clone(), &job.queue, 1)
             });
         }
         Ok(groups)
@@ -84,6 +84,6 @@ fn skipped_runs(reading: &Reading, record: &DefinitionRecord, skipping: &Skipped
         name: Some(record.name.clone()),
         since_ms: skipping.since.0,
         why: format!("{runs} skipped, because {}", skipping.reason.describe()),
-        ..group(StuckReason::RunsAreSkipped, reading.team_name(record.team), &queue, 1)
+        ..stuck_group(StuckReason::RunsAreSkipped, reading.team_name(record.team), &queue, 1)
     })
 }

@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 
 use quorla_api::{StuckGroup, StuckReason};
 
-use super::group;
-use crate::{job::failure::not_undone, reading::Reading, result::ApiResult};
+use crate::{
+    reading::Reading,
+    result::ApiResult,
+    view::{failure::not_undone, waiting::stuck_group},
+};
 
 /// Failed undos that are counted.
 const COUNTED_MAX: usize = 10_000;
@@ -23,7 +26,7 @@ pub(super) fn failed_undos(reading: &Reading) -> ApiResult<(Vec<StuckGroup>, boo
             since_ms: undo.at.0,
             why: not_undone(undo),
             step: Some(undo.step_name.clone()),
-            ..group(StuckReason::UndoFailed, reading.team_name(undo.team), &undo.queue, 0)
+            ..stuck_group(StuckReason::UndoFailed, reading.team_name(undo.team), &undo.queue, 0)
         };
         groups.entry((undo.team, &undo.queue, &undo.step_name, undo.is_unknown)).or_insert_with(oldest).jobs += 1;
     }

@@ -1,4 +1,8 @@
-//! Submits, cancels and retries jobs.
+//! Submits, cancels, retries and pauses jobs. Other concepts that make jobs use its checks.
+
+pub(super) mod graph;
+pub(super) mod http;
+pub(super) mod pause;
 
 use std::sync::Arc;
 
@@ -14,18 +18,19 @@ use quorla_ledger::{
 };
 
 use crate::{
+    convert,
     handle::LedgerHandle,
-    job::{JobWaits, convert},
     parts::Parts,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    wait::JobWaits,
 };
 
 /// Submits, retries, cancels and pauses jobs.
 #[derive(Clone)]
 pub(crate) struct JobChanges {
-    pub(super) ledger: LedgerHandle,
+    ledger: LedgerHandle,
     waits: Arc<JobWaits>,
 }
 
@@ -99,7 +104,7 @@ impl JobChanges {
     }
 
     /// Proposes a command about a job, or about its newest continuation. Returns the applied index, and that job.
-    pub(super) async fn change_newest(
+    async fn change_newest(
         &self,
         scope: Scope,
         attempt: &str,

@@ -38,7 +38,7 @@ const ASKED_MAX: usize = 64;
 const STALLS_FRESH: Duration = Duration::from_secs(3);
 
 /// Nodes by key, as they describe themselves.
-pub(super) type InspectionsByNode = Arc<BTreeMap<KeyId, Inspection>>;
+pub(crate) type InspectionsByNode = Arc<BTreeMap<KeyId, Inspection>>;
 
 /// Asks the other nodes for their status.
 pub(crate) struct Inspections {

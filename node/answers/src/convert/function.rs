@@ -27,7 +27,7 @@ pub(crate) fn reads_files(job: &quorla_api::JobRequest) -> Option<Constraint> {
 }
 
 /// Adds the label that such calls need.
-pub(super) fn note_reads_files(labels: &mut Labels) {
+pub(crate) fn note_reads_files(labels: &mut Labels) {
     labels.insert(READS_FILES.to_owned(), String::new());
 }
 
@@ -89,14 +89,14 @@ pub(crate) fn registered(attempt: &str, functions: Vec<Function>, own: Labels) -
 }
 
 /// The ledger would refuse the registration too, but the worker would not learn why.
-pub(super) fn check_nodes_know_versions(ledger: &LedgerHandle, attempt: &str) -> ApiResult<()> {
+pub(crate) fn check_nodes_know_versions(ledger: &LedgerHandle, attempt: &str) -> ApiResult<()> {
     let older = ledger.inspect(|ledger| ledger.node_without(FUNCTION_VERSIONS).map(|node| node.record().name.clone()));
     let attempt = format!("{attempt} with several versions of a function");
     older.map_or(Ok(()), |node| Err(Refusal::CommandIsTooNew { node }.to_error(&attempt)))
 }
 
 /// What a worker with these labels offers, and the labels that are its own.
-pub(super) fn offered(labels: Labels) -> (Vec<Function>, Labels) {
+pub(crate) fn offered(labels: Labels) -> (Vec<Function>, Labels) {
     let (functions, own): (Labels, Labels) = labels
         .into_iter()
         .filter(|(label, _)| label != READS_FILES)

@@ -20,15 +20,11 @@ use quorla_node_http::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{
-    convert,
-    submit::{check_job, seed},
-};
 use crate::{
-    job::JobChanges,
-    refuse,
+    convert, refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    submit::{JobChanges, check_job, seed},
 };
 
 impl JobChanges {

@@ -1,7 +1,6 @@
 //! Converts structured failures to and from the ledger's form, and adds clean-up and local steps to views.
 
-use quorla_actors::workers::CallEnded;
-use quorla_api::{CallEnd, CallOutcome, JobFailure, JobState as Shown, JobView};
+use quorla_api::{JobFailure, JobState as Shown, JobView};
 use quorla_client::worker::Failure;
 use quorla_ledger::{
     outcome::{Exit, RetryAdvice},
@@ -11,7 +10,7 @@ use quorla_ledger::{
     version::CLEAN_UP,
 };
 
-use crate::{handle::LedgerHandle, reading::Reading, result::ApiResult, step::uses_clean_up, worker};
+use crate::{handle::LedgerHandle, reading::Reading, result::ApiResult};
 
 /// The exit codes of `quorla job run` for jobs that have none of their own.
 const TIMED_OUT: u8 = 124;
@@ -19,20 +18,6 @@ const FAILED: u8 = 125;
 const CANCELLED: u8 = 130;
 /// Shells add it to the number of a signal.
 const SIGNALLED: i32 = 128;
-
-/// The end of a call, without the parts that other nodes could not read, or that would prevent a downgrade to their
-/// version (R59).
-pub(crate) fn ended_as_known(ledger: &LedgerHandle, mut end: CallEnd) -> CallEnded {
-    if end.continues && ledger.inspect(|ledger| ledger.node_without(CLEAN_UP).is_some()) {
-        let message = "go on as a new job: a node of the cluster runs an older version".to_owned();
-        end.outcome = CallOutcome::Failed { code: Failure::UNFIT, message };
-    }
-    let mut ended = worker::ended(end, value_bytes_max(ledger));
-    if ended.tails.failure.is_some() && !uses_clean_up(ledger) {
-        (ended.tails.failure, ended.end.advice) = (None, RetryAdvice::ByPolicy);
-    }
-    ended
-}
 
 /// The limit that the ledger has now for a result and a state together.
 pub(crate) fn value_bytes_max(ledger: &LedgerHandle) -> usize {
@@ -137,4 +122,9 @@ pub(super) fn reason_of_clean_up(record: &JobRecord) -> Option<&'static str> {
         _ if is_skipped(record) => Some("it was skipped, because its job did not fail"),
         _ => None,
     }
+}
+
+/// R59: whether the cluster uses the version that has clean-up steps, fingerprints and shaped failures.
+pub(crate) fn uses_clean_up(ledger: &LedgerHandle) -> bool {
+    ledger.inspect(|ledger| ledger.command_version() >= CLEAN_UP)
 }

@@ -26,10 +26,10 @@ const ENOUGH_PART: u32 = 4;
 
 /// This node's access to the archive.
 pub(crate) struct ArchiveAccess {
-    pub(super) target: ArchiveTarget,
+    pub(crate) target: ArchiveTarget,
     /// The target without credentials.
-    pub(super) shown: Option<String>,
-    pub(super) terms: BatchThresholds,
+    pub(crate) shown: Option<String>,
+    pub(crate) terms: BatchThresholds,
     node: String,
     cluster: String,
     opened: OnceLock<Archive>,
@@ -97,21 +97,21 @@ impl ArchiveAccess {
     }
 
     /// Waits until fewer requests read the archive.
-    pub(super) async fn turn(&self) -> OwnedSemaphorePermit {
+    pub(crate) async fn turn(&self) -> OwnedSemaphorePermit {
         Arc::clone(&self.readers).acquire_owned().await.expect("the turns are never closed")
     }
 
     /// `archive.every` as readable text.
-    pub(super) fn every(&self) -> String {
+    pub(crate) fn every(&self) -> String {
         exact_span(self.terms.every.0)
     }
 
-    pub(super) fn failure(&self) -> Option<String> {
+    pub(crate) fn failure(&self) -> Option<String> {
         self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Returns whether the previous step had failed.
-    pub(super) fn set_failure(&self, failure: Option<String>) -> bool {
+    pub(crate) fn set_failure(&self, failure: Option<String>) -> bool {
         std::mem::replace(&mut *self.failure.lock().unwrap_or_else(PoisonError::into_inner), failure).is_some()
     }
 }

@@ -4,13 +4,13 @@ use quorla_api::{JobId, JobState, PauseJob, Paused, Reply};
 use quorla_ledger::{Command, reply};
 
 use crate::{
-    array,
     handle::LedgerHandle,
-    job::{JobChanges, view},
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    submit::JobChanges,
+    view::{self, array},
 };
 
 impl JobChanges {

@@ -1,43 +1,53 @@
-//! Converts records into the views that clients see. Nodes appear by name, and times are in the cluster's clock.
+//! Converts the records of jobs into the views that clients see. Nodes appear by name, and times are in the cluster's clock.
+//!
+//! Nearly every concept shows jobs, so this module uses none of them. What a kind of job adds to its view is below it.
 
+pub(super) mod array;
+pub(super) mod call;
+pub(super) mod cost;
 mod course;
+pub(super) mod failure;
+mod run;
+mod shares;
+pub(super) mod stranded;
+pub(super) mod waiting;
 
 use std::{mem::take, sync::Arc};
 
 use quorla_api::{
-    AttemptView, JobId, JobPhase, JobState as Shown, JobSummary, JobView, MaskedPart, Payload,
-    Progress as ShownProgress, QuestionView, Tail as ShownTail, Usage,
+    AttemptView, JobId, JobPhase, JobState as Shown, JobSummary, JobView, Lineage, MaskedPart, Payload,
+    Progress as ShownProgress, QuestionView, Tail as ShownTail, TraceView, Usage,
 };
 use quorla_ledger::{
+    Ledger,
     cache::NO_NODE,
     ids::NodeId,
     outcome::{Deadline, Exit, Failure, Progress, StopCause, Tail},
     question::Question,
     record::{AttemptRecord, Course, JobRecord, JobState, Pause, Placed},
     spec::{After, JobSpec, Timeouts, When},
+    version::TRACES,
 };
+use quorla_node_base::config::TRACE_ID;
+use quorla_traces::Tracer;
 
 use crate::{
     About,
-    array::why_array_waits,
-    cost::shown::{add_budget, add_costs},
-    definition::run,
+    convert::{self, function},
     handle::LedgerHandle,
-    job::{
-        convert, failure,
-        waiting::{shown_pause, why_queued},
-    },
-    node::sightings::Sightings,
-    parts::Parts,
+    parts::{Parts, sightings::Sightings},
     people::{fingerprint, known_name},
     reading::{NodeNames, Reading},
     refuse,
     result::ApiResult,
-    trace::trace_view,
-    worker::{call, function},
 };
 
-use self::course::{attempt_reason, ended_at, exit_code, outcome_of, signal};
+use self::{
+    array::why_array_waits,
+    cost::{add_budget, add_costs},
+    course::{attempt_reason, ended_at, exit_code, outcome_of, signal},
+    waiting::{shown_pause, why_queued},
+};
 
 /// Number of jobs that the reason of a blocked job names.
 const BLOCKING_SHOWN: usize = 3;
@@ -47,9 +57,9 @@ const IDLE: &str = "the session had no keystroke and no output for as long as it
 /// Builds the views of jobs that clients see.
 #[derive(Clone)]
 pub(crate) struct JobViews {
-    pub(super) ledger: LedgerHandle,
-    pub(super) sightings: Arc<Sightings>,
-    pub(super) about: Arc<About>,
+    ledger: LedgerHandle,
+    sightings: Arc<Sightings>,
+    about: Arc<About>,
 }
 
 impl JobViews {
@@ -60,7 +70,7 @@ impl JobViews {
     /// The view of an array, for a request about a job.
     pub(crate) fn array_as_job(&self, reading: &Reading, array: JobId) -> ApiResult<Option<JobView>> {
         let Some(kept) = reading.array(array)? else { return Ok(None) };
-        let mut shown = crate::array::as_job(&kept, reading.spec(kept.record.id)?);
+        let mut shown = array::as_job(&kept, reading.spec(kept.record.id)?);
         shown.team = reading.team_name(kept.record.team());
         if shown.terms.as_ref().is_some_and(|terms| !terms.save.is_empty() || !terms.files.is_empty()) {
             add_warnings(&mut shown, files_warnings(reading, array)?);
@@ -154,7 +164,7 @@ pub(crate) fn list_row(reading: &Reading, record: &JobRecord, names: &NodeNames)
 }
 
 /// The nodes that a job's attempts ran on.
-pub(super) fn nodes_of(record: &JobRecord) -> impl Iterator<Item = NodeId> + '_ {
+pub(crate) fn nodes_of(record: &JobRecord) -> impl Iterator<Item = NodeId> + '_ {
     record.attempts.iter().map(|attempt| attempt.placed.node)
 }
 
@@ -446,12 +456,12 @@ pub(crate) fn tasks(count: u32) -> String {
 }
 
 /// A number of steps, in words.
-pub(super) fn steps(count: u32) -> String {
+fn steps(count: u32) -> String {
     if count == 1 { "1 of its steps".into() } else { format!("{count} of its steps") }
 }
 
 /// Says in words that this many tasks of an array are running.
-pub(super) fn tasks_run(count: u32) -> String {
+pub(crate) fn tasks_run(count: u32) -> String {
     format!("{count} of its tasks {}", if count == 1 { "runs" } else { "run" })
 }
 
@@ -478,4 +488,28 @@ pub(crate) fn failed(failure: &Failure) -> String {
 fn node_name(placed: &Placed, names: &NodeNames) -> String {
     let unknown = || if placed.node == NO_NODE { "(cache)".to_owned() } else { format!("node-{}", placed.node.0) };
     names.get(&placed.node).cloned().unwrap_or_else(unknown)
+}
+
+/// A job or an array as a row, if it is kept.
+pub(crate) fn summary_of(reading: &Reading, job: JobId) -> ApiResult<Option<JobSummary>> {
+    if let Some(kept) = reading.array(job)? {
+        return Ok(Some(array::summary(reading, &kept)));
+    }
+    let Some(record) = reading.job(job)? else { return Ok(None) };
+    Ok(Some(list_row(reading, &record, &reading.names_of(last_node(&record).into_iter())?)))
+}
+
+/// The trace of a job, if this node sends spans or the job's caller has named one.
+fn trace_view(ledger: &LedgerHandle, about: &About, lineage: Option<Lineage>) -> Option<Box<TraceView>> {
+    let lineage = lineage?;
+    let sampler = about.tracer.as_ref().filter(|_| keeps_traces(ledger)).map(Tracer::sampler);
+    let sampled = sampler.map(|sampler| sampler.samples(lineage)).or(lineage.caller.map(|(_, sampled)| sampled))?;
+    let id = lineage.trace.to_string();
+    let url = about.trace_url.as_ref().filter(|_| sampled).map(|url| url.replace(TRACE_ID, &id));
+    Some(Box::new(TraceView { id, sampled, url }))
+}
+
+/// R59: whether the cluster uses the version in which jobs have traces.
+pub(crate) fn keeps_traces(ledger: &LedgerHandle) -> bool {
+    ledger.inspect(Ledger::command_version) >= TRACES
 }

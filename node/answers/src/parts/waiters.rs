@@ -8,70 +8,17 @@ use std::{
     collections::HashMap,
     ops::Range,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
 };
 
-use quorla_api::{JobId, Reply, Wait, limits::WAIT_MS_MAX};
+use quorla_api::JobId;
 use quorla_consensus::{Consensus, ReadLevel};
-use quorla_ledger::{Event, event::EventPage, spec::JobSpec};
-use tokio::{
-    sync::watch,
-    time::{Instant, timeout_at},
-};
+use quorla_ledger::{Event, event::EventPage};
+use tokio::sync::watch;
 
-use crate::{handle::LedgerHandle, job::JobViews, parts::Parts, reading::Reading, result::IndexedResult, scope::Scope};
+use crate::{reading::Reading, scope::Scope};
 
 /// Up to this many events are read without making room for other tasks: as many as one entry produces.
 const EVENTS_INLINE_MAX: u64 = 1_024;
-
-/// Waits for the ends of jobs.
-#[derive(Clone)]
-pub(crate) struct JobWaits {
-    ledger: LedgerHandle,
-    ended: Arc<JobWaiters>,
-    views: Arc<JobViews>,
-}
-
-impl JobWaits {
-    pub(crate) fn new(parts: &Parts, views: &Arc<JobViews>) -> Self {
-        Self { ledger: parts.ledger.clone(), ended: Arc::clone(&parts.ended), views: Arc::clone(views) }
-    }
-
-    /// Wakes the clients that wait for a job when it ends. Returns when the consensus stops.
-    pub(crate) async fn wake_at_ends(&self) {
-        self.ended.follow(self.ledger.consensus()).await;
-    }
-
-    pub(crate) fn wake_all(&self) {
-        self.ended.ring_all();
-    }
-
-    /// Replies when the job ends or the timeout passes. While the hot state has the job as live, its record is not
-    /// read.
-    pub(crate) async fn wait(&self, scope: Scope, wait: Wait) -> IndexedResult {
-        self.wait_with(scope, wait, None).await
-    }
-
-    /// As [`Self::wait`]. If `spec` is given, the job's specification need not be read.
-    pub(crate) async fn wait_with(&self, scope: Scope, wait: Wait, mut spec: Option<Box<JobSpec>>) -> IndexedResult {
-        let attempt = "wait for a job";
-        let deadline = Instant::now() + Duration::from_millis(wait.timeout_ms.min(WAIT_MS_MAX));
-        let mut ended = self.ended.listen(wait.job);
-        self.ledger.reach(attempt, wait.read).await?;
-        let mut is_late = false;
-        loop {
-            // A wait for the job of another team ends as soon as one for a job that does not exist.
-            if is_late || !self.ledger.inspect(|ledger| ledger.is_live(wait.job) && scope.sees_live(ledger, wait.job)) {
-                let reading = self.ledger.read(scope, attempt, quorla_api::ReadLevel::Stale).await?;
-                let shown = self.views.show(&reading, wait.job, spec.take().map(|spec| *spec), attempt)?;
-                if is_late || shown.state.is_ended() {
-                    return Ok((reading.applied_index(), Reply::Waited(Box::new(shown))));
-                }
-            }
-            is_late = timeout_at(deadline, ended.changed()).await.is_err();
-        }
-    }
-}
 
 /// Waiters by job.
 #[derive(Default)]
@@ -106,7 +53,7 @@ pub(crate) struct Listener<'e> {
 
 impl JobWaiters {
     /// Returns a listener that is woken when the job may have ended. Call it *before* the first look at the job.
-    pub(super) fn listen(&self, job: JobId) -> Listener<'_> {
+    pub(crate) fn listen(&self, job: JobId) -> Listener<'_> {
         self.listen_for(Occasion::End, job)
     }
 

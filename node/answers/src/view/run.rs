@@ -11,13 +11,9 @@ use quorla_ledger::{
 };
 
 use crate::{
-    job::{
-        list::summary_of,
-        view::{add_warnings, files_warnings, masked},
-        waiting::paused_words,
-    },
     reading::Reading,
     result::ApiResult,
+    view::{add_warnings, files_warnings, masked, summary_of, waiting::paused_words},
 };
 
 /// How many steps a reason names.

@@ -72,7 +72,7 @@ impl Sightings {
     }
 
     /// How long ago gossip lost this member.
-    pub(super) fn lost_for(&self, key: &KeyId) -> Option<Duration> {
+    pub(crate) fn lost_for(&self, key: &KeyId) -> Option<Duration> {
         self.lost.lock().unwrap_or_else(PoisonError::into_inner).get(key).map(Instant::elapsed)
     }
 

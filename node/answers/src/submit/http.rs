@@ -11,8 +11,8 @@ use axum::{
 use bytes::{Bytes, BytesMut};
 use futures::{FutureExt as _, Stream, StreamExt as _, stream};
 use quorla_api::{
-    ErrorBody, ErrorCode, JobId, JobRequest, ReadJobError, Reply, Request, Submit, Submitted,
-    limits::{SUBMIT_MANY_BYTES_TARGET, SUBMIT_MANY_JOBS_MAX},
+    ErrorBody, ErrorCode, JobId, JobRequest, JobView, ReadJobError, ReadLevel, Reply, Request, Submit, Submitted, Wait,
+    limits::{RUN_MS_MAX, SUBMIT_MANY_BYTES_TARGET, SUBMIT_MANY_JOBS_MAX, WAIT_MS_MAX},
     retry::TryOutcome,
     text,
 };
@@ -29,7 +29,7 @@ use quorla_node_http::{
 };
 use serde_json::json;
 
-use crate::{handle::not_tried, refuse::unexpected, result::ApiResult, worker::http::functions::JobResponse};
+use crate::{handle::not_tried, refuse::unexpected, result::ApiResult};
 
 /// An accepted job or array: a majority has synced it to disk.
 pub(crate) struct Accepted(pub(crate) Submitted);
@@ -53,7 +53,7 @@ impl Output for Accepted {
 }
 
 /// The body of a submit: one job, or one job per line.
-pub(super) enum SubmitBody {
+pub(crate) enum SubmitBody {
     One(Box<JobRequest>),
     Lines(Body),
 }
@@ -76,7 +76,7 @@ impl Input for SubmitBody {
 }
 
 /// The response to a submit: one result, or one per line.
-pub(super) enum SubmitResponse {
+pub(crate) enum SubmitResponse {
     One(JobResponse),
     Each(Live),
 }
@@ -102,12 +102,12 @@ impl Output for SubmitResponse {
 /// Whether the answer waits for the end of the job.
 #[derive(serde::Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct SubmitQuery {
+pub(crate) struct SubmitQuery {
     /// Reply with the job when it ends, or after this many milliseconds (at most 30,000). Not allowed with JSON lines.
     wait_ms: Option<u64>,
 }
 
-pub(super) async fn submit(
+pub(crate) async fn submit(
     asked: RequestContext,
     (Query(how), Key(key), jobs): (Query<SubmitQuery>, Key, SubmitBody),
 ) -> Answer<SubmitResponse> {
@@ -299,4 +299,68 @@ fn read_job(lines_before: usize, text: &[u8]) -> Answer<JobRequest> {
         };
         ErrorBody::new(code, error.to_string()).into()
     })
+}
+
+/// The response to a submit or call that may wait for the job's end.
+pub(crate) enum JobResponse {
+    Accepted(Accepted),
+    Ended(Box<JobView>),
+    Runs(Box<JobView>),
+}
+
+impl JobResponse {
+    /// Submits a job, and waits for it if the caller wants that. `key` is used if the job has no idempotency key of its own.
+    pub(crate) async fn submit(
+        asked: &RequestContext,
+        key: Option<String>,
+        mut job: JobRequest,
+        wait_ms: Option<u64>,
+    ) -> Answer<Self> {
+        let Some(rest_ms) = wait_ms.and_then(|wait_ms| wait_ms.checked_sub(RUN_MS_MAX)) else {
+            return Ok(Self::after(asked, submit_one(asked, key, job).await?, wait_ms).await);
+        };
+        // Submit and wait in one request. For a short job, this saves the round trip to a majority that a separate wait
+        // begins with.
+        job.idempotency_key = job.idempotency_key.or(key);
+        let job_id = asked.front().draw_job();
+        let submitted = match asked.ask(Request::Run(Box::new(Submit { job_id, job }))).await? {
+            Reply::Waited(job) if job.state.is_ended() => return Ok(Self::Ended(job)),
+            Reply::Waited(job) => Submitted { job_id: job.id, existing: job.id != job_id },
+            Reply::Submitted(submitted) => submitted,
+            _ => return Err(Problem::unexpected()),
+        };
+        Ok(Self::after(asked, submitted, Some(rest_ms)).await)
+    }
+
+    /// Waits for an accepted job, if the caller wants that.
+    pub(crate) async fn after(asked: &RequestContext, submitted: Submitted, wait_ms: Option<u64>) -> Self {
+        let Some(timeout_ms) = wait_ms else { return Self::Accepted(Accepted(submitted)) };
+        let wait =
+            Wait { job: submitted.job_id, timeout_ms: timeout_ms.min(WAIT_MS_MAX), read: ReadLevel::Linearizable };
+        match asked.ask(Request::Wait(wait)).await {
+            Ok(Reply::Waited(job)) if job.state.is_ended() => Self::Ended(job),
+            Ok(Reply::Waited(job)) => Self::Runs(job),
+            // After an error, the caller would try again, and the job would run twice.
+            _ => Self::Accepted(Accepted(submitted)),
+        }
+    }
+}
+
+impl Output for JobResponse {
+    fn describe(operation: &mut Operation<'_>) {
+        let [submitted, job] = [operation.schema::<Submitted>(), operation.schema::<JobView>()];
+        let json = ResponseFormat::Json.media_type();
+        operation.gives(StatusCode::CREATED, "It is accepted.", json, submitted.clone());
+        let either = json!({ "anyOf": [job, submitted] });
+        operation.gives(StatusCode::OK, "The job, which has ended; or one that was accepted before.", json, either);
+        operation.gives(StatusCode::ACCEPTED, "The job, which has not ended within the time.", json, job);
+    }
+
+    fn respond(self) -> Response {
+        match self {
+            Self::Accepted(accepted) => accepted.respond(),
+            Self::Ended(job) => written(StatusCode::OK, &job),
+            Self::Runs(job) => written(StatusCode::ACCEPTED, &job),
+        }
+    }
 }

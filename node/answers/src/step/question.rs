@@ -26,9 +26,9 @@ use quorla_node_network::{endpoint::ClientCredential, trust::Trust};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::http::job_at::JobAt;
 use crate::{
     handle::LedgerHandle,
+    job_at::JobAt,
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
@@ -82,7 +82,7 @@ pub(crate) async fn answer_question(
 }
 
 /// The last continuation of a job, and the open questions below it. If `wakes`, its sleeps count too, and come first.
-pub(super) fn open_questions(
+pub(crate) fn open_questions(
     ledger: &LedgerHandle,
     reading: &Reading,
     mut job: JobRecord,
@@ -122,7 +122,7 @@ fn several(attempt: &str, job: JobId, open: &[JobRecord]) -> ErrorBody {
 }
 
 /// R51: a program must not answer its own question, unless a person has said so in the definition of its service.
-pub(super) fn check_job_token(reading: &Reading, attempt: &str, caller: &Caller) -> ApiResult<()> {
+pub(crate) fn check_job_token(reading: &Reading, attempt: &str, caller: &Caller) -> ApiResult<()> {
     let ClientCredential::Job(peer) = &caller.peer.shown else { return Ok(()) };
     let own = reading.job(peer.requester.job)?;
     let service = own.as_ref().and_then(JobRecord::instance).map(|instance| instance.terms.service.as_str());
@@ -164,7 +164,7 @@ fn check_who_answers(trust: &Trust, attempt: &str, caller: &Caller, record: &Job
 }
 
 /// Whether it is a question of `ask` that names no one who must answer it.
-pub(super) fn is_open_to_programs(record: &JobRecord) -> bool {
+pub(crate) fn is_open_to_programs(record: &JobRecord) -> bool {
     let is_of_program = record.step_of().is_some() && record.attempts_made == 0 && !record.needs_consent();
     is_of_program && record.question().is_some_and(|asked| !asked.is_sleep() && asked.answered_by.is_empty())
 }

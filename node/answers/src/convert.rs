@@ -3,6 +3,8 @@
 //!
 //! Chooses the default name, and turns a function call into a job. It validates nothing: the ledger does.
 
+pub(super) mod function;
+
 use std::path::Path;
 
 use quorla_api::{self as client, text};
@@ -12,8 +14,6 @@ use quorla_ledger::{
 };
 use quorla_node_base::abilities;
 use sha2::{Digest as _, Sha256};
-
-use crate::worker::function;
 
 /// The ledger's specification of a client's job.
 pub fn spec(mut job: client::JobRequest) -> JobSpec {

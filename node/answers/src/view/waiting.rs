@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorla_api::{PauseView, amount::exact_span, words::who};
+use quorla_api::{PauseView, StuckGroup, StuckReason, amount::exact_span, words::who};
 use quorla_ledger::{
     Ledger, Records,
     explain::{EachLimit, WaitReason},
@@ -10,20 +10,20 @@ use quorla_ledger::{
     limits::FUNCTION_LABEL_PREFIX,
     record::{JobRecord, JobState, Pause},
     reply::Rejection,
+    service::{Duty, Probe},
     spec::{Demand, Lack, input::READS_FILES},
 };
 
 use crate::{
     handle::LedgerHandle,
-    job::{shares, view},
     people::{fingerprint, known_name},
-    service::view::{progress_of_update, why_not_serving},
+    view::{self, cost, shares},
 };
 
-pub(super) const TAKEN_OVER: &str = "another cluster has taken over from this one";
+pub(crate) const TAKEN_OVER: &str = "another cluster has taken over from this one";
 /// Why a worker of a service does not take a call.
-pub(super) const OTHER_CODE: &str = "it runs another version of the service than this call needs";
-pub(super) const RUNS_SUSPECT: &str =
+pub(crate) const OTHER_CODE: &str = "it runs another version of the service than this call needs";
+pub(crate) const RUNS_SUSPECT: &str =
     "this call was lost with several workers, and it runs another such call; one of them may be the cause";
 
 /// The reason for a job that must not run twice, and was interrupted.
@@ -38,10 +38,10 @@ const NEEDS_CONSENT: &str = "it would repeat a step with `restart: never`. Check
 const CALLED_OFF: &str = "its job no longer needs it; it may finish, so that it can be undone";
 
 /// R60: the reason for a worker that gets no calls with files.
-pub(super) const TOO_OLD_FOR_FILES: &str = "its library is too old for files and large inputs";
+pub(crate) const TOO_OLD_FOR_FILES: &str = "its library is too old for files and large inputs";
 
 /// Limits an explanation to the hot state. If a job waits for anything but placement, its record gives the reason.
-pub(super) struct NoRecords;
+pub(crate) struct NoRecords;
 
 impl Records for NoRecords {
     fn read(&self, _: &[u8]) -> Option<Vec<u8>> {
@@ -50,7 +50,7 @@ impl Records for NoRecords {
 }
 
 /// Why this job is queued. `None` if it is in another state.
-pub(super) fn why_queued(ledger: &LedgerHandle, record: &JobRecord) -> Option<String> {
+pub(crate) fn why_queued(ledger: &LedgerHandle, record: &JobRecord) -> Option<String> {
     let plain = |waiting| words(waiting, None, |_| None);
     match &record.state {
         JobState::Queued { .. } => {}
@@ -62,7 +62,7 @@ pub(super) fn why_queued(ledger: &LedgerHandle, record: &JobRecord) -> Option<St
             return Some(format!("{NEEDS_CONSENT}{}", if has_result { ", with the earlier result" } else { "" }));
         }
         JobState::Asked { .. } => return why_receiving(record).or_else(|| plain(WaitReason::Answer)),
-        JobState::BackingOff { .. } => return record.awaited_budget().map(crate::cost::shown::waits),
+        JobState::BackingOff { .. } => return record.awaited_budget().map(cost::waits),
         JobState::Blocked { .. } => return view::reason(record),
         JobState::Running(_) if record.called_off().is_some() => return Some(CALLED_OFF.into()),
         JobState::Running(_) => return why_not_serving(record),
@@ -76,7 +76,7 @@ pub(super) fn why_queued(ledger: &LedgerHandle, record: &JobRecord) -> Option<St
 }
 
 /// The reason of a step that waits for an event.
-pub(super) fn why_receiving(record: &JobRecord) -> Option<String> {
+pub(crate) fn why_receiving(record: &JobRecord) -> Option<String> {
     let topic = &record.awaited_event()?.topic;
     let key = topic.key.iter().flat_map(|key| ["--key".to_owned(), key.clone()]);
     let words: Vec<String> = std::iter::once(topic.name.clone()).chain(key).collect();
@@ -98,7 +98,7 @@ pub(crate) fn why_waiting(ledger: &LedgerHandle, job: JobId, demand: &Demand) ->
 }
 
 /// A suffix for the reason: how shares affect the job, or why the equal job that it waits for does not run.
-pub(super) fn details(ledger: &Ledger, job: JobId, demand: &Demand, waiting: &WaitReason) -> String {
+pub(crate) fn details(ledger: &Ledger, job: JobId, demand: &Demand, waiting: &WaitReason) -> String {
     let WaitReason::Cache(Some(equal)) = waiting else { return shares::words(ledger, job, waiting) };
     let name_of = |by| ledger.name_of(by).map(str::to_owned);
     let why = ledger.why_waiting(*equal, &NoRecords).and_then(|why| words(why, demand.function(), name_of));
@@ -106,7 +106,7 @@ pub(super) fn details(ledger: &Ledger, job: JobId, demand: &Demand, waiting: &Wa
 }
 
 /// The reason in words. `function` is set for a function call, which runs on workers and not on nodes.
-pub(super) fn words(
+pub(crate) fn words(
     waiting: WaitReason,
     function: Option<&str>,
     name_of: impl Fn(Principal) -> Option<String>,
@@ -206,6 +206,37 @@ fn named(lack: &Lack) -> &str {
         Lack::Slots(_) => "slots",
         Lack::Counted { name, .. } => name,
     }
+}
+
+/// What the update of a service is waiting for. `None` for any other job, and for an update that has ended.
+fn progress_of_update(ledger: &LedgerHandle, record: &JobRecord) -> Option<String> {
+    let service = record.updated_service().filter(|_| !record.state.is_ended())?;
+    let now = ledger.time();
+    ledger.inspect(|ledger| ledger.service_by_id(service)?.progress(now))
+}
+
+/// Why a running instance takes no new work. `None` if it does, and for any other job.
+fn why_not_serving(record: &JobRecord) -> Option<String> {
+    let instance = record.instance()?;
+    Some(match instance.duty {
+        Duty::Leaving { .. } => "it finishes its work, and is then stopped".to_owned(),
+        _ if !instance.why.is_empty() => {
+            format!("it is not ready, because its health check fails: {}", instance.why)
+        }
+        _ if !instance.is_ready && instance.terms.probe == Probe::Worker => {
+            "it is not ready, because it has no registered worker".to_owned()
+        }
+        _ if !instance.is_ready => "it is not ready yet".to_owned(),
+        Duty::Kept => "it has old code, and is kept for the calls that began there".to_owned(),
+        Duty::Serving => return None,
+    })
+}
+
+/// A row of the list of what is stuck, with only its reason, queue and count.
+pub(crate) fn stuck_group(reason: StuckReason, team: Option<String>, queue: &str, jobs: u64) -> StuckGroup {
+    let why = String::new();
+    let queue = queue.to_owned();
+    StuckGroup { reason, why, jobs, job: None, name: None, queue, since_ms: 0, paused: None, step: None, team }
 }
 
 #[cfg(test)]

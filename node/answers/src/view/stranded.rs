@@ -10,7 +10,7 @@ use quorla_ledger::{
 use quorla_node_base::identity::KeyId;
 use tokio::time::Instant;
 
-use crate::job::JobViews;
+use crate::view::JobViews;
 
 /// How long after the end of an attempt its node may be down before the output there counts as lost. A restarted node
 /// comes back with its output. A node whose lease has expired has already been down for longer.

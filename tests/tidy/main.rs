@@ -56,7 +56,8 @@ const CHECKERS: &[fn(&Source) -> Vec<Finding>] = &[
 fn every_rust_file_keeps_the_rules() {
     let sources: Vec<Source> = tree::rust_files().into_iter().map(|(path, text)| Source::parse(&path, &text)).collect();
     assert!(sources.len() >= 10, "the walk found only {} Rust files", sources.len());
-    let found = sources.iter().flat_map(|source| CHECKERS.iter().flat_map(|check| check(source))).collect();
+    let found = sources.iter().flat_map(|source| CHECKERS.iter().flat_map(|check| check(source)));
+    let found = found.chain(modules::answers_have_no_circle(&sources)).collect();
     report(exceptions::settle(found, exceptions::EXCEPTIONS));
 }
 

@@ -1,5 +1,5 @@
-//! ractor_cluster between nodes, over a stream of the bulk connection: inspection and attach, nothing that ownership
-//! depends on (R20).
+//! ractor_cluster between nodes, over a stream of the bulk connection: questions to a node's inspector, and nothing
+//! that ownership depends on (R20).
 //!
 //! A node links with a peer when it has a question for it, and closes the link some time after its last question:
 //! linked nodes ping each other every few seconds, which idle nodes must not do. ractor needs a shared secret, and

@@ -1,6 +1,8 @@
 //! The job request, which programs build, people write as JSON, and the server checks.
 //!
 //! Every field has a documented default but the command. These types know nothing of states or of where a job runs.
+//!
+//! The order of the fields is that of their bytes, in requests and in stored definitions. So a new field comes last.
 
 mod after;
 mod check;
@@ -26,6 +28,7 @@ mod workspace;
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
+use serde::de::value::{Error as ValueError, MapDeserializer};
 use serde::{Deserialize, Serialize};
 
 pub use after::{After, ParseWhenError, When};
@@ -249,58 +252,10 @@ impl JobRequest {
     /// A job with this command and every default.
     #[must_use]
     pub fn new<W: Into<String>>(command: impl IntoIterator<Item = W>) -> Self {
-        Self {
-            command: command.into_iter().map(Into::into).collect(),
-            name: None,
-            queue: default_queue(),
-            priority: default_priority(),
-            env: BTreeMap::new(),
-            working_directory: None,
-            stdin: Payload::default(),
-            resources: Resources::default(),
-            limits: Limits::default(),
-            run_as: None,
-            constraints: Vec::new(),
-            retry: RetryPolicy::default(),
-            timeouts: Timeouts::default(),
-            not_before_ms: None,
-            kill_signal: KillSignal::default(),
-            kill_grace_ms: default_kill_grace_ms(),
-            output_tail_bytes: default_output_tail_bytes(),
-            labels: BTreeMap::new(),
-            idempotency_key: None,
-            function: None,
-            counted_resources: CountedResources::default(),
-            restart: Restart::default(),
-            key: None,
-            after: Vec::new(),
-            secrets: BTreeMap::new(),
-            notify: None,
-            notify_format: None,
-            notify_on: BTreeSet::new(),
-            notify_secret: None,
-            tty: None,
-            explicit: BTreeSet::new(),
-            debounce_ms: None,
-            cache_ms: None,
-            no_cache: false,
-            budget: None,
-            files: Vec::new(),
-            save: Vec::new(),
-            large_input: None,
-            input_sets: Vec::new(),
-            sandbox: false,
-            network: Network::Host,
-            image: None,
-            openai: false,
-            anthropic: false,
-            traceparent: None,
-            replace: false,
-            hosts: Vec::new(),
-            allow_functions: Vec::new(),
-            workspace: None,
-            seccomp: None,
-        }
+        // The defaults are written once, at the fields. Reading an object without members applies them.
+        let no_members = MapDeserializer::<_, ValueError>::new(std::iter::empty::<(&str, ())>());
+        let defaults = Self::deserialize(no_members).expect("every field has a default");
+        Self { command: command.into_iter().map(Into::into).collect(), ..defaults }
     }
 
     /// Names it.

@@ -27,8 +27,9 @@ use crate::{
 
 /// A job as its submitter wants it.
 ///
-/// `spec/layout.rs` encodes the fields that are skipped here, in front of the others.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// `spec/layout.rs` encodes the fields that are skipped here, in front of the others. The default has no options, and is
+/// not valid until it has a name, a queue and a program.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct JobSpec {
     /// Its display name, which need not be unique.
@@ -143,7 +144,7 @@ pub struct Resources {
 }
 
 /// How an attempt is stopped early: first with the signal, and by force after the grace period.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kill {
     /// The first signal's number.
     pub signal: u8,

@@ -257,22 +257,7 @@ pub(super) fn plain_spec(dice: &mut Dice, now: Millis) -> JobSpec {
         not_before_ms: dice.chance(120).then(|| now.0 + dice.between(500, 8_000)),
         kill: Kill { signal: SIGTERM, grace: Millis(dice.between(50, 1_500)) },
         output_tail_bytes: 8 * 1_024,
-        labels: BTreeMap::new(),
-        restart: Restart::OnFailure,
-        key: None,
-        after: Vec::new(),
-        secrets: BTreeMap::new(),
-        notify: None,
-        notify_options: None,
-        explicit: Default::default(),
-        debounce_ms: None,
-        replace: false,
-        shared_input: None,
-        cache_ms: None,
-        no_cache: false,
-        budget: None,
-        tty: None,
-        origin: None,
+        ..JobSpec::default()
     }
 }
 

@@ -1,7 +1,7 @@
 //! The option `network`: its values, and how users write them.
 //!
-//! Users write one value, which may be a list of hosts. [`Network`] was released as a `Copy` type, so Rust and the binary
-//! protocol have that list in a second field, `hosts`. `one_member` joins the two in JSON.
+//! Users write one value, which may be a list of hosts. Stored and sent bytes have that list in a later field, `hosts`,
+//! and so do the Rust types, from which these bytes are derived. `one_member` joins the two fields in JSON.
 
 pub(crate) mod one_member;
 

@@ -237,6 +237,8 @@ mod tests {
     fn a_command_alone_is_a_job_with_every_default() {
         let job = JobRequest::from_json(r#"{"command": ["true"]}"#).unwrap();
         assert_eq!(job, JobRequest::new(["true"]));
+        assert_eq!((job.queue.as_str(), job.priority), ("default", 50));
+        assert_eq!((job.kill_grace_ms, job.output_tail_bytes), (10_000, 8 * 1024));
     }
 
     #[test]

@@ -9,12 +9,12 @@ use crate::cost::Budget;
 use crate::files::{FilesDigest, JobFiles};
 use crate::job::program::{Program, ProgramOptions};
 use crate::job::{
-    After, AllowedHost, Constraint, CountedResources, ImageRef, JobRequest, KillSignal, Limits, Network, NotifyFormat,
-    NotifyOn, Resources, Restart, RetryPolicy, Timeouts, Tty,
+    After, AllowedHost, Constraint, CountedResources, ImageRef, KillSignal, Limits, Network, NotifyFormat, NotifyOn,
+    Resources, Restart, RetryPolicy, Timeouts, Tty,
 };
 
 /// The settings of a job, apart from its command, queue and priority. Of its standard input, only the size is shown.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "JobTerms")]
 #[serde(remote = "Self")]
 pub struct JobTerms {
@@ -133,7 +133,7 @@ pub struct JobTerms {
 
 crate::job::one_member::impl_serde!(JobTerms);
 
-/// The terms of a job that has this program, and defaults for everything else.
+/// The terms of a job that has this program. The other fields are for the caller to fill in.
 #[doc(hidden)]
 impl From<Program> for JobTerms {
     fn from(program: Program) -> Self {
@@ -157,7 +157,6 @@ impl From<Program> for JobTerms {
             workspace,
             seccomp: _,
         } = options;
-        let usual = JobRequest::new(Vec::<String>::new());
         Self {
             env,
             working_directory,
@@ -175,31 +174,9 @@ impl From<Program> for JobTerms {
             anthropic,
             hosts,
             allow_functions,
-            resources: usual.resources,
-            constraints: usual.constraints,
-            retry: usual.retry,
-            timeouts: usual.timeouts,
-            not_before_ms: usual.not_before_ms,
-            kill_signal: Some(usual.kill_signal),
-            kill_grace_ms: usual.kill_grace_ms,
-            output_tail_bytes: usual.output_tail_bytes.into(),
-            counted_resources: usual.counted_resources,
-            restart: usual.restart,
-            key: usual.key,
-            after: usual.after,
-            secrets: usual.secrets,
-            notify: usual.notify,
-            notify_format: usual.notify_format,
-            notify_on: usual.notify_on,
-            notify_secret: usual.notify_secret,
-            tty: usual.tty,
-            debounce_ms: usual.debounce_ms,
-            cache_ms: usual.cache_ms,
-            no_cache: usual.no_cache,
-            budget: usual.budget,
-            replace: usual.replace,
             workspace,
             seccomp,
+            ..Self::default()
         }
     }
 }

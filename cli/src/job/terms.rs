@@ -133,55 +133,16 @@ pub(crate) fn retry(policy: &RetryPolicy) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorla_client::{
-        Backoff, CountedResources, JobId, JobTerms, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts,
-    };
+    use quorla_client::{Backoff, JobId, JobTerms, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts};
 
     use super::{After, Table, When, add_to};
 
     fn usual() -> JobTerms {
         JobTerms {
-            env: Default::default(),
-            working_directory: None,
-            stdin_bytes: 0,
-            resources: Resources::default(),
-            limits: Limits::default(),
-            run_as: None,
-            constraints: Vec::new(),
-            retry: RetryPolicy::default(),
-            timeouts: Timeouts::default(),
-            not_before_ms: None,
             kill_signal: Some(KillSignal::Term),
             kill_grace_ms: 10_000,
             output_tail_bytes: 8 * 1024,
-            counted_resources: CountedResources::default(),
-            restart: Restart::default(),
-            key: None,
-            after: Vec::new(),
-            secrets: Default::default(),
-            notify: None,
-            notify_format: None,
-            notify_on: Default::default(),
-            notify_secret: None,
-            debounce_ms: None,
-            replace: false,
-            cache_ms: None,
-            no_cache: false,
-            budget: None,
-            tty: None,
-            files: Vec::new(),
-            save: Vec::new(),
-            large_input: None,
-            input_sets: Vec::new(),
-            sandbox: false,
-            network: Default::default(),
-            image: None,
-            openai: false,
-            anthropic: false,
-            hosts: Vec::new(),
-            allow_functions: Vec::new(),
-            workspace: None,
-            seccomp: None,
+            ..JobTerms::default()
         }
     }
 

@@ -33,22 +33,7 @@ pub(crate) fn plain() -> JobSpec {
         not_before_ms: None,
         kill: Kill { signal: 15, grace: Millis(5_000) },
         output_tail_bytes: 8_192,
-        labels: BTreeMap::new(),
-        restart: Default::default(),
-        key: None,
-        after: Vec::new(),
-        secrets: BTreeMap::new(),
-        notify: None,
-        notify_options: None,
-        explicit: Default::default(),
-        debounce_ms: None,
-        replace: false,
-        shared_input: None,
-        cache_ms: None,
-        no_cache: false,
-        budget: None,
-        tty: None,
-        origin: None,
+        ..JobSpec::default()
     }
 }
 

@@ -104,8 +104,36 @@ fn resources(resources: client::Resources, counted_resources: client::CountedRes
 
 /// The job's settings other than its command, in the form of a client's request.
 pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
-    let JobSpec { program, demand, retry, timeouts, not_before_ms, kill, output_tail_bytes, .. } = spec;
-    let notify_options = spec.notify_options.unwrap_or_default();
+    // Every field is named, so that a new one does not compile until it is shown.
+    let JobSpec {
+        name: _,
+        queue: _,
+        priority: _,
+        labels: _,
+        origin: _,
+        explicit: _,
+        shared_input: _,
+        program,
+        demand,
+        retry,
+        timeouts,
+        not_before_ms,
+        kill,
+        output_tail_bytes,
+        restart,
+        key,
+        after,
+        secrets,
+        notify,
+        notify_options,
+        debounce_ms,
+        replace,
+        cache_ms,
+        no_cache,
+        budget,
+        tty,
+    } = spec;
+    let notify_options = notify_options.unwrap_or_default();
     client::JobTerms {
         resources: client::Resources {
             cpu_milli: u32::try_from(demand.resources.cpu.0).unwrap_or(u32::MAX),
@@ -120,20 +148,20 @@ pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
         kill_grace_ms: kill.grace.0,
         output_tail_bytes: output_tail_bytes.into(),
         counted_resources: demand.resources.counted_resources,
-        restart: spec.restart,
-        key: spec.key,
-        after: spec.after,
-        secrets: spec.secrets,
-        notify: spec.notify,
+        restart,
+        key,
+        after,
+        secrets,
+        notify,
         notify_format: notify_options.format,
         notify_on: notify_options.on,
         notify_secret: notify_options.secret,
-        debounce_ms: spec.debounce_ms,
-        replace: spec.replace,
-        cache_ms: spec.cache_ms,
-        no_cache: spec.no_cache,
-        budget: spec.budget,
-        tty: spec.tty,
+        debounce_ms,
+        replace,
+        cache_ms,
+        no_cache,
+        budget,
+        tty,
         ..program.into()
     }
 }

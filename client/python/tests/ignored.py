@@ -137,13 +137,24 @@ def saved(root: Path) -> list[Case]:
         (b"data\\x", None, "write / between directories"),
         (b"*.pem  # keys", None, "a line of its own"),
         (b"../data", None, "no part . or .."),
+        (b"{data/,{*.key,*.p[,{e]m}}", skips, ""),
+        (b"{data/x,run}\n{!,#,}\n[\n[]", ["key.pem"], ""),
+        (b"*\n!{run,data/}\n!x", ["data/x", "run"], ""),
         (b"*.{pem", None, "a { has no }"),
+        (b"*.pem}", None, "a } has no {"),
+        (b"{a,b}" * 10, None, "too many choices"),
+        (b"[!z-a]", None, "a range runs backwards"),
+        (b"[[:no:]]", None, "an unknown [:class:]"),
+        (b"data\\", None, "it ends with a \\"),
     ]
     of_git = [
         (text.encode("utf-16"), sends, "zero byte"),
         (text.replace("\n", "\r").encode(), sends, "carriage return"),
         (b"data/\n*.pem\t", ["key.pem", "run"], "line 2 of"),
         (b"./data/", sends, "no part . or .."),
+        (b"*.[pem", sends, "a [ has no ]"),
+        (b"*.[[:alpha:]em", sends, "a [ has no ]"),
+        (b"run\r\r\n*.pem\0x", ["data/x", "run"], "zero byte"),
         (b"\xef\xbb\xbf*.pem\r\ncaf\xe9\r\nIcon\r\r\ndata\r", skips, ""),
     ]
     cases = []
@@ -163,8 +174,16 @@ def inside(root: Path) -> Case:
     return Case(str(root / "outer/app"), ["run"])
 
 
+def kept_again(root: Path) -> Case:
+    """Directories that one file skips and another one keeps. The other lines of the first file still apply inside."""
+    files = dict.fromkeys(["dist/app", "dist/key.pem", "web/dist/deep/app", "web/dist/deep/key.pem"], b"")
+    ignores = {".gitignore": b"*.pem\ndist/", ".quorlaignore": b"!/dist", "web/.gitignore": b"!dist"}
+    write(root / "kept", files | ignores)
+    return Case(str(root / "kept"), ["dist/app", "web/dist/deep/app"])
+
+
 def cases(root: Path) -> list[Case]:
-    return [generated(root), inside(root), *saved(root)]
+    return [generated(root), inside(root), kept_again(root), *saved(root)]
 
 
 if __name__ == "__main__":

@@ -1,10 +1,11 @@
 // The library in Node: the client, with the channel and local files, and the worker.
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { SocketChannel } from "./node/channel.js";
 import { findDev, readLogin } from "./node/dev.js";
 import { scan, write } from "./node/disk.js";
 import { send } from "./node/http.js";
+import { readText } from "./node/text.js";
 import { type Platform, platform } from "./platform.js";
 import { scope } from "./steps/scope.js";
 
@@ -22,7 +23,7 @@ Object.assign(platform, {
   traceparentOfCall: () => scope.getStore()?.traceparent,
   findDev,
   readLogin,
-  readText: (path) => readFileSync(path, "utf8"),
+  readText,
   exists: existsSync,
   scan,
   write,

@@ -1,57 +1,49 @@
-//! One line of an ignore file, as a regular expression over the bytes of a path.
+//! One line of an ignore file. gix-glob matches it as git does; this adds the choices of `.quorlaignore`, and finds mistakes.
 //!
-//! Libraries for these files differ from git in braces, classes and malformed patterns, and then a key is uploaded. So this
-//! follows git itself. The Python and TypeScript libraries have the same translation, and one test compares all three with git.
+//! The Python and TypeScript libraries do the same, and one test compares all three with git.
 
-use std::fmt::Write as _;
+use std::mem::replace;
 
-/// Which program's rules a line follows.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Syntax {
-    Git,
-    /// As git, but `{a,b}` is a choice, and a `[` without its `]` is an ordinary character.
-    Quorla,
+use gix_glob::pattern::Case;
+use gix_glob::wildmatch::Mode;
+use gix_glob::{Pattern, wildmatch};
+
+/// Maximum number of patterns that the braces of one line stand for.
+const CHOICES_MAX: usize = 1_000;
+
+/// Braces whose `}` has not been read yet.
+struct OpenBraces {
+    /// The choices of the text before the `{`.
+    before: Vec<Vec<u8>>,
+    /// The choices up to the last comma.
+    inside: Vec<Vec<u8>>,
 }
 
-pub(crate) struct Pattern {
-    pub(crate) regex: String,
-    pub(crate) skips: bool,
-    pub(crate) only_directories: bool,
-    /// Whether it is compared with the last part of a path, and not with all of it.
-    pub(crate) only_name: bool,
+/// Reads a line of git that is no comment. `None` if it is blank.
+pub(crate) fn parse(line: &[u8]) -> Option<Pattern> {
+    Pattern::from_bytes(without_spaces(line.split(|byte| *byte == 0).next()?))
 }
 
-/// The classes of brackets, each with the first and last character of its ranges.
-const CLASSES: [(&str, &[u8]); 12] = [
-    ("alnum", b"09AZaz"),
-    ("alpha", b"AZaz"),
-    ("blank", b"\t\t  "),
-    ("cntrl", b"\0\x1f\x7f\x7f"),
-    ("digit", b"09"),
-    ("graph", b"!~"),
-    ("lower", b"az"),
-    ("print", b" ~"),
-    ("punct", b"!/:@[`{~"),
-    ("space", b"\t\n\r\r  "),
-    ("upper", b"AZ"),
-    ("xdigit", b"09AFaf"),
-];
+/// Reads a line of `.quorlaignore`: as in git, but `{a,b}` is a choice, and a `[` without its `]` is an ordinary character.
+pub(crate) fn parse_own(line: &[u8]) -> Result<Vec<Pattern>, &'static str> {
+    let choices = choices(without_spaces(line).trim_prefix(b"!"))?;
+    let negation: &[u8] = if line.starts_with(b"!") { b"!" } else { b"" };
+    let is_anchored = choices.iter().any(|choice| choice.trim_suffix(b"/").contains(&b'/'));
+    let start: &[u8] = if is_anchored { b"/" } else { b"**/" };
+    let paths = choices.iter().map(|choice| choice.trim_prefix(b"/")).filter(|path| !path.is_empty());
+    Ok(paths.filter_map(|path| parse(&[negation, start, path].concat())).collect())
+}
 
-const UNCLOSED: &str = "a [ has no ]";
+/// Whether a pattern fits a path, which is relative to the directory of the pattern's file.
+pub(crate) fn fits(pattern: &Pattern, path: &[u8], is_directory: bool) -> bool {
+    let name_at = path.iter().rposition(|byte| *byte == b'/').map(|slash| slash + 1);
+    let mode = Mode::NO_MATCH_SLASH_LITERAL;
+    pattern.matches_repo_relative_path(path.into(), name_at, Some(is_directory), Case::Sensitive, mode)
+}
 
-impl Pattern {
-    /// Reads a line that is no comment. The error says why it is malformed; in git, such a line matches nothing.
-    pub(crate) fn parse(line: &[u8], syntax: Syntax) -> Result<Self, &'static str> {
-        let line = without_spaces(line.split(|byte| *byte == 0).next().unwrap_or_default());
-        let whole = line.trim_prefix(b"!");
-        let pattern = whole.trim_suffix(b"/");
-        Ok(Self {
-            regex: regex(pattern.trim_prefix(b"/"), syntax)?,
-            skips: whole.len() == line.len(),
-            only_directories: pattern.len() < whole.len(),
-            only_name: !pattern.contains(&b'/'),
-        })
-    }
+/// Why a line of git is malformed, and so matches nothing.
+pub(crate) fn malformed(line: &[u8]) -> Option<&'static str> {
+    tokens(line).map_or_else(Some, |tokens| tokens.contains(&b"[".as_slice()).then_some("a [ has no ]"))
 }
 
 /// Why a well-formed line hardly means what its author thinks.
@@ -80,96 +72,64 @@ fn without_spaces(line: &[u8]) -> &[u8] {
     &line[..line.len().min(end + backslashes % 2)]
 }
 
-fn regex(pattern: &[u8], syntax: Syntax) -> Result<String, &'static str> {
-    let mut regex = "(?s-u)^(?:".to_owned();
-    let mut rest = pattern;
-    let mut depth = 0_usize;
-    while let [byte, after @ ..] = rest {
-        let before = pattern[..pattern.len() - rest.len()].last();
-        rest = after;
-        match byte {
-            b'*' => {
-                let more = rest.iter().take_while(|byte| **byte == b'*').count();
-                rest = &rest[more..];
-                let is_edge = |byte: &u8| *byte == b'/' || (depth > 0 && b"{,}".contains(byte));
-                let is_part = more > 0 && before.is_none_or(is_edge) && rest.first().is_none_or(is_edge);
-                match rest {
-                    [b'/', after @ ..] if is_part => {
-                        regex.push_str("(?:.*/)?");
-                        rest = after;
-                    }
-                    _ => regex.push_str(if is_part { ".*" } else { "[^/]*" }),
+fn choices(pattern: &[u8]) -> Result<Vec<Vec<u8>>, &'static str> {
+    let mut open: Vec<OpenBraces> = Vec::new();
+    let mut choices = vec![Vec::new()];
+    for token in tokens(pattern)? {
+        match (token, open.last_mut()) {
+            (b"{", _) => open.push(OpenBraces { before: replace(&mut choices, vec![Vec::new()]), inside: Vec::new() }),
+            (b",", Some(braces)) => braces.inside.extend(replace(&mut choices, vec![Vec::new()])),
+            (b"}", _) => {
+                let OpenBraces { before, mut inside } = open.pop().ok_or("a } has no {")?;
+                inside.append(&mut choices);
+                if before.len() * inside.len() > CHOICES_MAX {
+                    return Err("its braces have too many choices; write several lines");
+                }
+                for start in &before {
+                    choices.extend(inside.iter().map(|end| [start.as_slice(), end.as_slice()].concat()));
                 }
             }
-            b'?' => regex.push_str("[^/]"),
-            b'[' => match bracket(rest, syntax) {
-                Ok((choice, after)) => {
-                    regex.push_str(&choice);
-                    rest = after;
-                }
-                Err(UNCLOSED) if syntax == Syntax::Quorla => regex.push_str(r"\["),
-                Err(why) => return Err(why),
-            },
-            b'{' if syntax == Syntax::Quorla => {
-                depth += 1;
-                regex.push_str("(?:");
-            }
-            b'}' if syntax == Syntax::Quorla => {
-                depth = depth.checked_sub(1).ok_or("a } has no {")?;
-                regex.push(')');
-            }
-            b',' if depth > 0 => regex.push('|'),
-            _ => push_byte(&mut regex, unescaped(*byte, &mut rest).ok_or("it ends with a \\")?),
-        }
-    }
-    if depth > 0 { Err("a { has no }") } else { Ok(regex + ")$") }
-}
-
-/// Reads what follows a `[`. Returns its expression, and what follows the `]`.
-fn bracket(text: &[u8], syntax: Syntax) -> Result<(String, &[u8]), &'static str> {
-    let is_negated = matches!(text.first(), Some(b'!' | b'^'));
-    let mut rest = &text[usize::from(is_negated)..];
-    let mut ranges: Vec<u8> = Vec::new();
-    let mut previous = None;
-    loop {
-        let byte = *rest.split_off_first().ok_or(UNCLOSED)?;
-        let inner = rest.split(|byte| *byte == b']').next().filter(|inner| byte == b'[' && inner.len() < rest.len());
-        let class = inner.and_then(|inner| inner.strip_circumfix(b":", b":"));
-        match (previous.take(), rest, class) {
-            _ if byte == b']' && !ranges.is_empty() => break,
-            (Some(first), [next, after @ ..], _) if byte == b'-' && *next != b']' => {
-                rest = after;
-                ranges.extend([first, unescaped(*next, &mut rest).ok_or(UNCLOSED)?]);
-            }
-            (_, _, Some(name)) => {
-                let known = CLASSES.iter().find(|(known, _)| known.as_bytes() == name);
-                ranges.extend(known.ok_or("it names an unknown [:class:]")?.1);
-                rest = &rest[name.len() + "::]".len()..];
-            }
+            ([b'[', ..], _) if runs_backwards(token) => return Err("a range runs backwards"),
             _ => {
-                let one = unescaped(byte, &mut rest).ok_or(UNCLOSED)?;
-                ranges.extend([one, one]);
-                previous = Some(one);
+                let text: &[u8] = if token == b"[" { br"\[" } else { token };
+                choices.iter_mut().for_each(|choice| choice.extend_from_slice(text));
             }
         }
     }
-    if syntax == Syntax::Quorla && ranges.chunks(2).any(|range| range[0] > range[1]) {
-        return Err("a range runs backwards");
-    }
-    let mut choice = if is_negated { "[[^" } else { "[[" }.to_owned();
-    for range in ranges.chunks(2).filter(|range| range[0] <= range[1]) {
-        push_byte(&mut choice, range[0]);
-        choice.push('-');
-        push_byte(&mut choice, range[1]);
-    }
-    Ok((choice + "]--/]", rest))
+    if open.is_empty() { Ok(choices) } else { Err("a { has no }") }
 }
 
-/// This byte, or the next one after a backslash.
-fn unescaped(byte: u8, rest: &mut &[u8]) -> Option<u8> {
-    if byte == b'\\' { rest.split_off_first().copied() } else { Some(byte) }
+/// Splits a pattern into brackets, escaped bytes, and single bytes.
+fn tokens(mut rest: &[u8]) -> Result<Vec<&[u8]>, &'static str> {
+    let mut tokens = Vec::new();
+    while let Some(first) = rest.first() {
+        let length = match first {
+            b'\\' => 2,
+            b'[' => bracket_length(rest)?,
+            _ => 1,
+        };
+        tokens.push(rest.split_off(..length).ok_or("it ends with a \\")?);
+    }
+    Ok(tokens)
 }
 
-fn push_byte(regex: &mut String, byte: u8) {
-    write!(regex, "\\x{byte:02x}").expect("a string takes any text");
+/// A bracket is the shortest start of the text that matches a byte. The length is 1 if there is none.
+fn bracket_length(text: &[u8]) -> Result<usize, &'static str> {
+    let is_bracket = |start: &[u8]| start.ends_with(b"]") && (1..=u8::MAX).any(|byte| has(start, byte));
+    match (1..=text.len()).find(|length| is_bracket(&text[..*length])) {
+        None if text.windows(3).any(|three| three == b":]]") => Err("it names an unknown [:class:]"),
+        length => Ok(length.unwrap_or(1)),
+    }
+}
+
+/// A range such as `z-a` lacks its own end.
+fn runs_backwards(bracket: &[u8]) -> bool {
+    let is_negated = matches!(bracket, [_, b'!' | b'^', ..]);
+    bracket
+        .windows(2)
+        .any(|pair| pair[0] == b'-' && pair[1].is_ascii_alphanumeric() && has(bracket, pair[1]) == is_negated)
+}
+
+fn has(bracket: &[u8], byte: u8) -> bool {
+    wildmatch(bracket.into(), [byte].as_slice().into(), Mode::empty())
 }

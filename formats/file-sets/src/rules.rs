@@ -13,19 +13,16 @@ use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
-use quorla_api::text::{is_blank, is_utf16, without_mark};
-use regex::bytes::{RegexSet, RegexSetBuilder};
+use gix_glob::Pattern;
+use quorla_api::text::{decode_lossy, is_blank};
 use rustix::fs::{Mode, OFlags};
 
 use crate::error::Error;
 use crate::path::{SetPath, shown};
-use crate::pattern::{Pattern, Syntax, mistake};
+use crate::pattern::{fits, malformed, mistake, parse, parse_own};
 
 /// Maximum size of one ignore file.
 const RULES_BYTES_MAX: u64 = 1024 * 1024;
-
-/// Maximum memory for the compiled rules of one file, and for the states of their search.
-const COMPILED_BYTES_MAX: usize = 256 << 20;
 
 /// Maximum number of skipped paths that are named for each reason, and of warnings.
 const NAMED_MAX: usize = 5;
@@ -64,15 +61,6 @@ struct RuleFile {
     directory: PathBuf,
     /// In the order of the lines.
     patterns: Vec<Pattern>,
-    of_names: Matcher,
-    of_paths: Matcher,
-}
-
-/// Some patterns of a file, compiled.
-struct Matcher {
-    set: RegexSet,
-    /// The place of each among the file's patterns.
-    places: Vec<usize>,
 }
 
 impl Skipped {
@@ -199,10 +187,7 @@ impl Rules {
                 false => self.git_patterns(&path, &saved),
             };
             if !patterns.is_empty() || reason == Reason::Exclude {
-                let matcher = |only_name| Matcher::new(&patterns, only_name).map_err(|why| invalid(&path, &why));
-                let of_names = matcher(true)?;
-                let of_paths = matcher(false)?;
-                self.files.push(RuleFile { reason, directory: directory.to_owned(), patterns, of_names, of_paths });
+                self.files.push(RuleFile { reason, directory: directory.to_owned(), patterns });
             }
         }
         Ok(())
@@ -211,13 +196,12 @@ impl Rules {
     fn git_patterns(&mut self, path: &Path, saved: &[u8]) -> Vec<Pattern> {
         let mut patterns = Vec::new();
         let mut first_mistake = None;
-        for (line, number) in without_mark(saved).split(|byte| *byte == b'\n').zip(1..) {
+        // Git matches bytes, and knows only the byte-order mark of UTF-8.
+        for (line, number) in saved.trim_prefix(b"\xef\xbb\xbf").split(|byte| *byte == b'\n').zip(1..) {
             let line = line.trim_suffix(b"\r");
             if !line.is_empty() && !line.starts_with(b"#") {
-                let parsed = Pattern::parse(line, Syntax::Git);
-                let why = mistake(line).or(parsed.as_ref().err().copied());
-                first_mistake = first_mistake.or(why.map(|why| (number, why)));
-                patterns.extend(parsed);
+                first_mistake = first_mistake.or_else(|| Some((number, mistake(line).or_else(|| malformed(line))?)));
+                patterns.extend(parse(line));
             }
         }
         let path = shown(path.as_os_str().as_bytes());
@@ -231,33 +215,15 @@ impl Rules {
 impl RuleFile {
     /// Whether it skips a path; `None` if none of its rules fits it.
     fn verdict(&self, absolute: &Path, is_directory: bool) -> Option<bool> {
-        let relative = absolute.strip_prefix(&self.directory).ok()?;
-        let fitting = self.of_names.fitting(relative.file_name()?).chain(self.of_paths.fitting(relative.as_os_str()));
-        let last = fitting.filter(|place| is_directory || !self.patterns[*place].only_directories).max()?;
-        Some(self.patterns[last].skips)
-    }
-}
-
-impl Matcher {
-    fn new(patterns: &[Pattern], only_name: bool) -> Result<Self, regex::Error> {
-        let places: Vec<usize> = (0..patterns.len()).filter(|place| patterns[*place].only_name == only_name).collect();
-        let mut builder = RegexSetBuilder::new(places.iter().map(|place| &patterns[*place].regex));
-        Ok(Self { set: builder.size_limit(COMPILED_BYTES_MAX).dfa_size_limit(COMPILED_BYTES_MAX).build()?, places })
-    }
-
-    fn fitting(&self, text: &OsStr) -> impl Iterator<Item = usize> {
-        self.set.matches(text.as_bytes()).into_iter().map(|index| self.places[index])
+        let relative = absolute.strip_prefix(&self.directory).ok()?.as_os_str().as_bytes();
+        let last = self.patterns.iter().rfind(|pattern| fits(pattern, relative, is_directory))?;
+        Some(!last.is_negative())
     }
 }
 
 /// Reads a `.quorlaignore` as editors save it, and as people type it.
 fn own_patterns(saved: &[u8]) -> Result<Vec<Pattern>, String> {
-    let text = if is_utf16(saved) {
-        let text = if saved[0] == 0xff { String::from_utf16le(saved) } else { String::from_utf16be(saved) };
-        text.map_err(|_| "it is not valid UTF-16; save the file as UTF-8")?
-    } else {
-        String::from_utf8_lossy(saved).into_owned()
-    };
+    let text = decode_lossy(saved);
     let is_unseen = |letter: char| is_blank(letter.encode_utf8(&mut [0; 4]));
     let mut patterns = Vec::new();
     for (written, number) in text.replace("\r\n", "\n").split(['\n', '\r']).zip(1_usize..) {
@@ -277,8 +243,8 @@ fn own_patterns(saved: &[u8]) -> Result<Vec<Pattern>, String> {
         if line.starts_with("./") || line.starts_with("!./") {
             line = line.replacen("./", "/", 1);
         }
-        let parsed = mistake(line.as_bytes()).map_or_else(|| Pattern::parse(line.as_bytes(), Syntax::Quorla), Err);
-        patterns.push(parsed.map_err(refused)?);
+        let parsed = mistake(line.as_bytes()).map_or_else(|| parse_own(line.as_bytes()), Err);
+        patterns.extend(parsed.map_err(refused)?);
     }
     Ok(patterns)
 }

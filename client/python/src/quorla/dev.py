@@ -7,6 +7,7 @@ import re
 from pathlib import Path
 
 from quorla.errors import Refused
+from quorla.text import decode
 
 
 def find() -> tuple[str, str] | None:
@@ -35,7 +36,7 @@ def login(name: str) -> tuple[str, str, str | None]:
     """The URL, the token and the CA's file that `quorla login` has saved in a profile."""
     hint = f"Run `quorla login URL --profile {name}`, or set QUORLA_URL and QUORLA_TOKEN."
     try:
-        text = _path(name).read_text(encoding="utf-8")
+        text = decode(_path(name).read_bytes())
     except (OSError, ValueError) as error:
         raise Refused(f"read the profile {name}: {error}", code="no_profile", hint=hint) from error
     said = {key: value for key, _, value in re.findall(r"""^(\w+) = \[?(["'])(.*?)\2""", text, re.MULTILINE)}

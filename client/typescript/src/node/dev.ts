@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { Refused } from "../errors.js";
+import { readText } from "./text.js";
 
 export const PROGRAM_PACKAGE = `quorla-${process.platform}-${process.arch}`;
 
@@ -37,7 +38,7 @@ export function readLogin(name: string): [url: string, token: string, caCert?: s
   const hint = `Run \`quorla login URL --profile ${name}\`, or set QUORLA_URL and QUORLA_TOKEN.`;
   let profile: string;
   try {
-    profile = readFileSync(`${stemOf(name, process.env.XDG_STATE_HOME)}.toml`, "utf8");
+    profile = readText(`${stemOf(name, process.env.XDG_STATE_HOME)}.toml`);
   } catch (error) {
     if (name === "dev") return undefined;
     throw new Refused(`read the profile ${name}: ${(error as Error).message}`, "no_profile", { hint });

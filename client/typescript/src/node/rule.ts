@@ -1,28 +1,15 @@
-// One line of an ignore file, read as git reads it. Texts have a character for each byte, as git matches bytes.
+// The lines of ignore files. `ignore` matches them as git does; this adds the choices of `.quorlaignore`, and finds mistakes.
+//
+// Texts have a character for each byte, as git matches bytes.
 
-export interface Rule {
-  pattern: RegExp;
-  skips: boolean;
-  onlyDirectories: boolean;
-  /** Whether it is compared with the last part of a path, and not with all of it. */
-  onlyName: boolean;
-}
+import ignore from "ignore";
 
-/** The first and last character of each range. */
-const CLASSES = new Map([
-  ["alnum", "09AZaz"],
-  ["alpha", "AZaz"],
-  ["blank", "\t\t  "],
-  ["cntrl", "\0\x1f\x7f\x7f"],
-  ["digit", "09"],
-  ["graph", "!~"],
-  ["lower", "az"],
-  ["print", " ~"],
-  ["punct", "!/:@[`{~"],
-  ["space", "\t\n\r\r  "],
-  ["upper", "AZ"],
-  ["xdigit", "09AFaf"],
-]);
+/** Whether the lines of a file skip a path in its directory; undefined if none of them fits it. */
+export type Matcher = (path: string, isDirectory: boolean) => boolean | undefined;
+
+/** Maximum number of patterns that the braces of one line stand for. */
+const CHOICES_MAX = 1000;
+const OPTIONS = { ignorecase: false, allowRelativePaths: true };
 
 const MISTAKES: [RegExp, string][] = [
   [/\0/, "it has a zero byte, as UTF-16 has; save the file as UTF-8"],
@@ -33,21 +20,34 @@ const MISTAKES: [RegExp, string][] = [
   [/ #/, "a comment needs a line of its own; in a name, write \\#"],
 ];
 
-/** The rule, or why the line is malformed. In `.quorlaignore`, `{a,b}` is a choice, and a lone `[` is a character. */
-export function parseRule(written: string, isOwn: boolean): Rule | string {
-  const line = withoutSpaces(written.split("\0")[0] ?? "");
-  const pattern = line.replace(/^!|\/$/g, "");
-  try {
-    return {
-      pattern: new RegExp(`^(?:${regex(pattern.replace(/^\//, ""), isOwn)})$`, "s"),
-      skips: !line.startsWith("!"),
-      onlyDirectories: line.endsWith("/"),
-      onlyName: !pattern.includes("/"),
-    };
-  } catch (error) {
-    if (error instanceof SyntaxError) return error.message;
-    throw error;
-  }
+/** Compiles lines of git. Only the path itself is compared, because another file may have kept a directory above it. */
+export function matcher(lines: string[]): Matcher {
+  // The package removes one carriage return from the end of each line.
+  const written = ignore(OPTIONS).add(lines.map((line) => `${line.split("\0")[0]}\r\n`).join(""));
+  const byDepth: ignore.Ignore[] = [];
+  return (path, isDirectory) => {
+    const depth = path.split("/").length - 1;
+    const keepParents = () => Array.from({ length: depth }, (_, above) => `!/${"*/".repeat(above + 1)}`);
+    byDepth[depth] ??= ignore(OPTIONS).add([written, ...keepParents()]);
+    const { ignored, unignored } = byDepth[depth].test(isDirectory ? `${path}/` : path);
+    return ignored || unignored ? ignored : undefined;
+  };
+}
+
+/** The lines of git for one of `.quorlaignore`, where `{a,b}` is a choice, and a lone `[` a character. Or why it is malformed. */
+export function ownLines(line: string): string[] | string {
+  const all = choices(withoutSpaces(line).replace(/^!/, ""));
+  if (typeof all === "string") return all;
+  const start = (line.startsWith("!") ? "!" : "") + (all.some((choice) => /\/./s.test(choice)) ? "/" : "**/");
+  const paths = all.map((choice) => choice.replace(/^\//, "")).filter((path) => path !== "");
+  return paths.map((path) => start + path);
+}
+
+/** Why a line of git is malformed, and so matches nothing. */
+export function malformed(line: string): string | undefined {
+  const found = tokens(line);
+  if (typeof found === "string") return found;
+  return found.includes("[") ? "a [ has no ]" : undefined;
 }
 
 /** Why a well-formed line hardly means what its author thinks. */
@@ -61,58 +61,51 @@ function withoutSpaces(line: string): string {
   return line.slice(0, bare.length + ((bare.length - bare.replace(/\\+$/, "").length) % 2));
 }
 
-function regex(pattern: string, isOwn: boolean): string {
-  const tokens = /\*+|\\?./sy;
-  let whole = "";
-  let depth = 0;
-  for (let found = tokens.exec(pattern); found; found = tokens.exec(pattern)) {
-    const [token] = found;
-    const next = pattern[tokens.lastIndex];
-    const isEdge = (letter = "/") => (depth ? "/{,}" : "/").includes(letter);
-    const choice = token === "[" && bracket(pattern, tokens.lastIndex, isOwn);
-    if (token.startsWith("**") && isEdge(pattern[found.index - 1]) && isEdge(next)) {
-      whole += next === "/" ? "(?:.*/)?" : ".*";
-      if (next === "/") tokens.lastIndex++;
-    } else if (choice) {
-      whole += choice.regex;
-      tokens.lastIndex = choice.end;
-    } else if (token === "\\" || (token === "[" && !isOwn)) {
-      throw new SyntaxError(token === "[" ? "a [ has no ]" : "it ends with a \\");
-    } else if (isOwn && (token === "{" || token === "}")) {
-      depth += token === "{" ? 1 : -1;
-      if (depth < 0) throw new SyntaxError("a } has no {");
-      whole += token === "{" ? "(?:" : ")";
+function choices(pattern: string): string[] | string {
+  const found = tokens(pattern);
+  if (typeof found === "string") return found;
+  const open: { before: string[]; inside: string[] }[] = [];
+  let all = [""];
+  for (const token of found) {
+    const braces = open.at(-1);
+    if (token === "{") {
+      open.push({ before: all, inside: [] });
+      all = [""];
+    } else if (token === "," && braces) {
+      braces.inside.push(...all);
+      all = [""];
+    } else if (token === "}") {
+      if (!braces) return "a } has no {";
+      open.pop();
+      const ends = [...braces.inside, ...all];
+      if (braces.before.length * ends.length > CHOICES_MAX)
+        return "its braces have too many choices; write several lines";
+      all = braces.before.flatMap((start) => ends.map((end) => start + end));
+    } else if (token.startsWith("[") && runsBackwards(token)) {
+      return "a range runs backwards";
     } else {
-      const special: Record<string, string> = { "*": "[^/]*", "?": "[^/]", ",": depth ? "|" : "," };
-      whole += special[token.charAt(0)] ?? escaped(token.slice(-1));
+      all = all.map((choice) => choice + (token === "[" ? "\\[" : token));
     }
   }
-  if (depth) throw new SyntaxError("a { has no }");
-  return whole;
+  return open.length ? "a { has no }" : all;
 }
 
-/** Reads what follows a `[`. Undefined if it has no `]`. */
-function bracket(pattern: string, start: number, isOwn: boolean): { regex: string; end: number } | undefined {
-  const isNegated = pattern[start] === "!" || pattern[start] === "^";
-  const members = /\[:([^\]]*):\]|(\\.|[^\\])(?:-(\\.|[^\]\\]))?/sy;
-  members.lastIndex = start + Number(isNegated);
-  let ends = "";
-  while (!ends || pattern[members.lastIndex] !== "]") {
-    const member = members.exec(pattern);
-    if (!member) return undefined;
-    const [, name, first = "", last = first] = member;
-    // The first character of a range matches also if the range runs backwards.
-    const more = name === undefined ? first.slice(-1).repeat(3) + last.slice(-1) : CLASSES.get(name);
-    if (!more) throw new SyntaxError("it names an unknown [:class:]");
-    ends += more;
-  }
-  const ranges = ends.match(/../gs) ?? [];
-  const forwards = ranges.filter((range) => range.charAt(0) <= range.charAt(1));
-  if (isOwn && forwards.length < ranges.length) throw new SyntaxError("a range runs backwards");
-  const listed = forwards.map((range) => [...range].map(escaped).join("-")).join("");
-  return { regex: `(?!/)[${isNegated ? "^" : ""}${listed}]`, end: members.lastIndex + 1 };
+/** Splits a pattern into brackets, escaped characters, and single ones. Or says why it is malformed. */
+function tokens(pattern: string): string[] | string {
+  // The lookahead makes a `]` at the start of a bracket one of its members.
+  const found: string[] =
+    pattern.match(/\[(?=([!^]?\]?))\1(?:\[:[^\]]*:\]|\\.|(?!\[:[^\]]*:\])[^\]\\])*\]|\\?./gs) ?? [];
+  if (found.includes("\\")) return "it ends with a \\";
+  // The package matches nothing with an unknown class, not even the `x` beside it.
+  const classes = found.flatMap((token) => token.slice(1).match(/\[:[^\]]*:\]/g) ?? []);
+  return classes.every((name) => has(`[x${name}]`, "x")) ? found : "it names an unknown [:class:]";
 }
 
-function escaped(letter: string): string {
-  return `\\x${letter.charCodeAt(0).toString(16).padStart(2, "0")}`;
+/** A range such as `z-a` lacks its own end. */
+function runsBackwards(bracket: string): boolean {
+  return (bracket.match(/(?<=-)[A-Za-z0-9]/g) ?? []).some((end) => has(bracket, end) === /^\[[!^]/.test(bracket));
+}
+
+function has(bracket: string, letter: string): boolean {
+  return ignore(OPTIONS).add(bracket).ignores(letter);
 }

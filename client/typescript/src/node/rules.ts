@@ -5,13 +5,14 @@
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { invalid, log } from "../errors.js";
-import { mistake, parseRule, type Rule } from "./rule.js";
+import { type Matcher, malformed, matcher, mistake, ownLines } from "./rule.js";
+import { decode } from "./text.js";
 
 const RULES_BYTES_MAX = 1 << 20;
 
 interface RuleFile {
   directory: string;
-  rules: Rule[];
+  skips: Matcher;
 }
 
 /** The rules of a directory and of those above it, the deepest first. */
@@ -48,13 +49,9 @@ export function isSkipped({ own, ofGit }: Rules, path: string, isDirectory: bool
 }
 
 function verdict(files: RuleFile[], path: string, isDirectory: boolean): boolean | undefined {
-  for (const { directory, rules } of files) {
-    const whole = asBytes(relative(directory, path).replaceAll(sep, "/"));
-    const name = whole.slice(whole.lastIndexOf("/") + 1);
-    const fits = (rule: Rule) =>
-      (isDirectory || !rule.onlyDirectories) && rule.pattern.test(rule.onlyName ? name : whole);
-    const last = rules.findLast(fits);
-    if (last) return last.skips;
+  for (const { directory, skips } of files) {
+    const found = skips(asBytes(relative(directory, path).replaceAll(sep, "/")), isDirectory);
+    if (found !== undefined) return found;
   }
   return undefined;
 }
@@ -71,32 +68,30 @@ function repository(directory: string): string | undefined {
   return existsSync(join(git, "HEAD")) ? (namedIn(join(git, "commondir"), "") ?? git) : undefined;
 }
 
-function read(directory: string, path: string, parse: (path: string, saved: Buffer) => Rule[]): RuleFile[] {
+function read(directory: string, path: string, parse: (path: string, saved: Buffer) => string[]): RuleFile[] {
   const status = statSync(path, { throwIfNoEntry: false });
   if (!status || (status.isDirectory() && parse === gitRules)) return [];
   if (!status.isFile() || status.size > RULES_BYTES_MAX)
     throw invalid(`could not use the rules in "${path}": it is not a file of at most ${RULES_BYTES_MAX} bytes`);
-  return [{ directory, rules: parse(path, readFileSync(path)) }];
+  return [{ directory, skips: matcher(parse(path, readFileSync(path))) }];
 }
 
-function gitRules(path: string, saved: Buffer): Rule[] {
+/** Git matches bytes, and knows only the byte-order mark of UTF-8. */
+function gitRules(path: string, saved: Buffer): string[] {
   const text = saved.toString("latin1").replace(/^\xef\xbb\xbf/, "");
-  let warning: string | undefined;
-  const rules = text.split(/\r?\n|\r$/).flatMap((line, index) => {
-    if (!line || line.startsWith("#")) return [];
-    const rule = parseRule(line, false);
-    const why = mistake(line) ?? (typeof rule === "string" && rule);
-    if (why) warning ??= `line ${index + 1} of "${path}" may not skip what it should, also in git: ${why}`;
-    return typeof rule === "string" ? [] : [rule];
-  });
-  if (warning) log.warn(warning);
-  return rules;
+  const lines = text.split(/\r?\n|\r$/);
+  for (const [index, line] of lines.entries()) {
+    const why = !line.startsWith("#") && (mistake(line) ?? malformed(line));
+    if (!why) continue;
+    log.warn(`line ${index + 1} of "${path}" may not skip what it should, also in git: ${why}`);
+    break;
+  }
+  return lines;
 }
 
 /** Reads a `.quorlaignore` as editors save it, and as people type it. */
-function ownRules(path: string, saved: Buffer): Rule[] {
-  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[saved.toString("hex", 0, 2)];
-  const lines = new TextDecoder(encoding).decode(saved).split(/\r\n?|\n/);
+function ownRules(path: string, saved: Buffer): string[] {
+  const lines = decode(saved).split(/\r\n?|\n/);
   return lines.flatMap((written, index) => {
     const letters = [...written];
     const end = letters.findLastIndex(isSeen) + 1;
@@ -105,9 +100,9 @@ function ownRules(path: string, saved: Buffer): Rule[] {
     // A space counts if it follows a backslash.
     const line = bare.replace(/^(!?)\.\//, "$1/") + (letters[end] === " " ? " " : "");
     const why = line.includes("\ufffd") ? "it is not UTF-8; save the file as UTF-8" : mistake(line);
-    const rule = why ?? parseRule(asBytes(line), true);
-    if (typeof rule === "string") throw invalid(`could not use the rules in "${path}": line ${index + 1}: ${rule}`);
-    return [rule];
+    const rules = why ?? ownLines(asBytes(line));
+    if (typeof rules === "string") throw invalid(`could not use the rules in "${path}": line ${index + 1}: ${rules}`);
+    return rules;
   });
 }
 

@@ -2,6 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import { Refused } from "../errors.js";
+import { decode } from "../node/text.js";
 import { DEFAULTS_STEP } from "../steps/defaults.js";
 import { doneOf, type End } from "../steps/failures.js";
 import { stepKey } from "../steps/journal.js";
@@ -70,7 +71,7 @@ export class Replay {
   }
 
   static async read(node: Node, path: string | URL, nested: boolean): Promise<Replay> {
-    const text = await readFile(path, "utf8");
+    const text = decode(await readFile(path));
     let document: { quorla_export?: number; job: Exported } | null;
     try {
       document = JSON.parse(text);

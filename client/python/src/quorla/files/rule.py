@@ -1,9 +1,15 @@
-"""One line of an ignore file, read as git reads it. Texts have a character for each byte, as git matches bytes."""
+"""One line of an ignore file, read as git reads it. Texts have a character for each byte, as git matches bytes.
+
+The package pathspec is not used: it differs from git in brackets, classes and trailing tabs.
+"""
 
 from __future__ import annotations
 
 import re
 from typing import NamedTuple
+
+CHOICES_MAX = 1000
+"""Maximum number of patterns that the braces of one line stand for."""
 
 _CLASSES = {
     "alnum": "09AZaz",
@@ -42,16 +48,23 @@ class Rule(NamedTuple):
     only_name: bool
 
     @classmethod
-    def parse(cls, line: str, *, is_own: bool) -> Rule:
-        """ValueError if it is malformed. In `.quorlaignore`, `{a,b}` is a choice, and a lone `[` is a character."""
+    def parse(cls, line: str) -> Rule:
+        """ValueError if it is malformed."""
         line = _without_spaces(line.partition("\0")[0])
         pattern = line.removeprefix("!").removesuffix("/")
         return cls(
-            pattern=re.compile(_regex(pattern.removeprefix("/"), is_own), re.DOTALL),
+            pattern=re.compile(_regex(pattern.removeprefix("/")), re.DOTALL),
             skips=not line.startswith("!"),
             only_directories=line.endswith("/"),
             only_name="/" not in pattern,
         )
+
+
+def own_lines(line: str) -> list[str]:
+    """The lines of git for one of `.quorlaignore`, where `{a,b}` is a choice, and a lone `[` is a character."""
+    choices = _choices(_without_spaces(line).removeprefix("!"))
+    start = "!" * line.startswith("!") + ("/" if any("/" in choice[:-1] for choice in choices) else "**/")
+    return [start + path for choice in choices if (path := choice.removeprefix("/"))]
 
 
 def mistake(line: str) -> str | None:
@@ -65,33 +78,53 @@ def _without_spaces(line: str) -> str:
     return line[: len(bare) + (len(bare) - len(bare.rstrip("\\"))) % 2]
 
 
-def _regex(pattern: str, is_own: bool) -> str:
-    parts, depth, at = [], 0, 0
+def _choices(pattern: str) -> list[str]:
+    braces: list[tuple[list[str], list[str]]] = []  # The choices before each open `{`, and those inside of it.
+    choices, at = [""], 0
     while found := _TOKEN.match(pattern, at):
         token, at = found[0], found.end()
-        edges = "/{,}" if depth else "/"
-        if token.startswith("**") and f"/{pattern}"[found.start()] in edges and f"{pattern}/"[at] in edges:
+        if token == "{":
+            braces.append((choices, []))
+            choices = [""]
+        elif token == "," and braces:
+            braces[-1][1].extend(choices)
+            choices = [""]
+        elif token == "}":
+            if not braces:
+                raise ValueError("a } has no {")
+            before, inside = braces.pop()
+            if len(before) * len(inside + choices) > CHOICES_MAX:
+                raise ValueError("its braces have too many choices; write several lines")
+            choices = [start + end for start in before for end in inside + choices]
+        elif token == "[" and (bracket := _bracket(pattern, at, is_own=True)):
+            at = bracket[1]
+            choices = [choice + pattern[found.start() : at] for choice in choices]
+        else:
+            choices = [choice + ("\\[" if token == "[" else token) for choice in choices]
+    if braces:
+        raise ValueError("a { has no }")
+    return choices
+
+
+def _regex(pattern: str) -> str:
+    parts, at = [], 0
+    while found := _TOKEN.match(pattern, at):
+        token, at = found[0], found.end()
+        if token.startswith("**") and f"/{pattern}"[found.start()] == f"{pattern}/"[at] == "/":
             has_slash = pattern.startswith("/", at)
             parts.append("(?:.*/)?" if has_slash else ".*")
             at += has_slash
-        elif token == "[" and (bracket := _bracket(pattern, at, is_own)):
+        elif token == "[" and (bracket := _bracket(pattern, at, is_own=False)):
             choice, at = bracket
             parts.append(choice)
-        elif token == "\\" or (token == "[" and not is_own):
+        elif token in ("\\", "["):
             raise ValueError("a [ has no ]" if token == "[" else "it ends with a \\")
-        elif is_own and token in ("{", "}"):
-            depth += 1 if token == "{" else -1
-            if depth < 0:
-                raise ValueError("a } has no {")
-            parts.append("(?:" if token == "{" else ")")
         else:
-            parts.append({"*": "[^/]*", "?": "[^/]", ",": "|" if depth else ","}.get(token[0]) or re.escape(token[-1]))
-    if depth:
-        raise ValueError("a { has no }")
+            parts.append({"*": "[^/]*", "?": "[^/]"}.get(token[0]) or re.escape(token[-1]))
     return "".join(parts)
 
 
-def _bracket(pattern: str, at: int, is_own: bool) -> tuple[str, int] | None:
+def _bracket(pattern: str, at: int, *, is_own: bool) -> tuple[str, int] | None:
     """Reads what follows a `[`. Returns its expression and its end, or None if it has no `]`."""
     is_negated = pattern.startswith(("!", "^"), at)
     at += is_negated

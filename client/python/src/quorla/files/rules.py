@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorla.files.listing import invalid, shown
-from quorla.files.rule import Rule, mistake
+from quorla.files.rule import Rule, mistake, own_lines
+from quorla.text import decode
 
 RULES_BYTES_MAX = 1 << 20
 GITIGNORE, EXCLUDE, QUORLAIGNORE = ".gitignore", ".git/info/exclude", ".quorlaignore"
@@ -113,13 +114,14 @@ def _bytes_of(path: bytes) -> bytes:
 
 
 def _git_rules(path: bytes, saved: bytes) -> list[Rule]:
+    """Git matches bytes, and knows only the byte-order mark of UTF-8."""
     rules, mistakes = [], []
     for number, written in enumerate(saved.removeprefix(codecs.BOM_UTF8).decode("latin-1").split("\n"), 1):
         line = written.removesuffix("\r")
         if line and not line.startswith("#"):
             why = mistake(line)
             try:
-                rules.append(Rule.parse(line, is_own=False))
+                rules.append(Rule.parse(line))
             except ValueError as error:
                 why = why or str(error)
             if why:
@@ -131,11 +133,8 @@ def _git_rules(path: bytes, saved: bytes) -> list[Rule]:
 
 def _own_rules(saved: bytes) -> list[Rule]:
     """Reads a `.quorlaignore` as editors save it, and as people type it."""
-    is_utf16 = saved.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    rules = []
-    for number, written in enumerate(
-        re.split("\r\n?|\n", saved.decode("utf-16" if is_utf16 else "utf-8", "replace")), 1
-    ):
+    rules: list[Rule] = []
+    for number, written in enumerate(re.split("\r\n?|\n", decode(saved, "replace")), 1):
         start, end = _unseen(written), len(written) - _unseen(written[::-1])
         line = written[start:end]
         if not line or (line.startswith("#") and "\0" not in line):
@@ -145,7 +144,7 @@ def _own_rules(saved: bytes) -> list[Rule]:
         try:
             if why := "it is not UTF-8; save the file as UTF-8" if "\ufffd" in line else mistake(line):
                 raise ValueError(why)
-            rules.append(Rule.parse(line.encode().decode("latin-1"), is_own=True))
+            rules += map(Rule.parse, own_lines(line.encode().decode("latin-1")))
         except ValueError as error:
             raise ValueError(f"line {number}: {error}") from None
     return rules

@@ -69,7 +69,7 @@ fn version_is_data_in_every_form() {
     assert_eq!(json["version"], version);
     assert_eq!(
         user.run(&["version", "-o", "yaml"]).1,
-        format!("client_protocol: {protocol}\ndata_format: {format}\nversion: \"{version}\"\n")
+        format!("client_protocol: {protocol}\ndata_format: {format}\nversion: '{version}'\n")
     );
 }
 

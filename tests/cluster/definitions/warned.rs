@@ -123,7 +123,7 @@ async fn a_result_has_a_line_of_its_own_beside_messages() {
 async fn yaml_has_no_raw_del() {
     let trial = Trial::start(settings(1)).await;
     let printed = exits(&Shell::of(&trial), 0, "job run -o yaml -- true a\u{7f}b").await;
-    printed.has(&[r#""a\u007fb""#]);
+    printed.has(&[r#""a\x7Fb""#]);
     trial.stop().await;
 }
 

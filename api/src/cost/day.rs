@@ -4,16 +4,15 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
+use jiff::SignedDuration;
+use jiff::civil::{Date, date};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::amount::span_ms;
 
 const DAY_MS: u64 = 86_400_000;
-/// Days from 0000-03-01 to 1970-01-01.
-const DAYS_BEFORE_1970: u64 = 719_468;
-/// Days in 400 years.
-const ERA_DAYS: u64 = 146_097;
+const FIRST_DATE: Date = date(1970, 1, 1);
 
 /// A day in UTC: the number of days since 1970. In JSON it is a date, such as `"2027-01-31"`.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -60,13 +59,13 @@ impl Day {
     /// The first day of its month.
     #[must_use]
     pub fn first_of_month(self) -> Self {
-        Self::at(self.start_ms() - (self.date().day - 1) * DAY_MS)
+        Self::of(self.date().first_of_month())
     }
 
     /// The first day of the next month.
     #[must_use]
     pub fn first_of_next_month(self) -> Self {
-        Self(self.first_of_month().0.saturating_add(31)).first_of_month()
+        Self::of(self.date().last_of_month()).next()
     }
 
     /// All days from this one to `last`, both included.
@@ -74,44 +73,14 @@ impl Day {
         (self.0..=last.0).map(Self)
     }
 
-    /// Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms": `civil_from_days`. Its years begin in March.
+    /// The calendar ends with the year 9999, so later days have its last date.
     fn date(self) -> Date {
-        let days = u64::from(self.0) + DAYS_BEFORE_1970;
-        let of_era = days % ERA_DAYS;
-        let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-        let of_year = of_era - (365 * year + year / 4 - year / 100);
-        let month = (5 * of_year + 2) / 153;
-        Date {
-            year: days / ERA_DAYS * 400 + year + u64::from(month >= 10),
-            month: (month + 2) % 12 + 1,
-            day: of_year - (153 * month + 2) / 5 + 1,
-        }
-    }
-}
-
-#[derive(PartialEq, Eq)]
-struct Date {
-    year: u64,
-    month: u64,
-    day: u64,
-}
-
-impl Date {
-    fn read(text: &str) -> Option<Self> {
-        let number = |digits: &str, length: usize| {
-            (digits.len() == length && digits.bytes().all(|byte| byte.is_ascii_digit())).then(|| digits.parse().ok())?
-        };
-        let (year, rest) = text.split_once('-')?;
-        let (month, day) = rest.split_once('-')?;
-        Some(Self { year: number(year, 4)?, month: number(month, 2)?, day: number(day, 2)? })
+        FIRST_DATE.saturating_add(SignedDuration::from_hours(24 * i64::from(self.0)))
     }
 
-    /// The reverse of [`Day::date`]. `None` if there is no such date, or it is before 1970.
-    fn day(&self) -> Option<Day> {
-        let year = self.year.checked_sub(u64::from(self.month <= 2))?;
-        let of_year = (153 * ((self.month + 9) % 12) + 2) / 5 + self.day.checked_sub(1)?;
-        let days = (year * 365 + year / 4 - year / 100 + year / 400 + of_year).checked_sub(DAYS_BEFORE_1970)?;
-        u32::try_from(days).ok().map(Day).filter(|day| day.date() == *self)
+    /// An earlier date than 1970 gives the first day.
+    fn of(date: Date) -> Self {
+        Self(u32::try_from(date.duration_since(FIRST_DATE).as_hours() / 24).unwrap_or(0))
     }
 }
 
@@ -131,7 +100,8 @@ impl FromStr for Day {
     type Err = ParseDayError;
 
     fn from_str(text: &str) -> Result<Self, ParseDayError> {
-        let day = Date::read(text.trim()).and_then(|date| date.day());
+        // The comparison refuses dates before 1970, and a time of day, which the parser would drop.
+        let day = text.trim().parse().ok().map(Self::of).filter(|day| day.to_string() == text.trim());
         day.ok_or_else(|| ParseDayError { text: text.to_owned(), expected: "a date such as 2027-01-31" })
     }
 }
@@ -152,8 +122,7 @@ impl FromStr for Since {
 
 impl fmt::Display for Day {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Date { year, month, day } = self.date();
-        write!(f, "{year:04}-{month:02}-{day:02}")
+        write!(f, "{}", self.date())
     }
 }
 
@@ -212,6 +181,16 @@ mod tests {
         for text in ["", "2027-02-29", "2027-13-01", "2027-00-10", "2027-01-00", "1969-12-31", "0000-01-01", "27-1-1"] {
             assert!(text.parse::<Day>().is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn a_time_of_day_is_not_dropped() {
+        assert!("2027-01-31T23:00-08:00".parse::<Day>().is_err());
+    }
+
+    #[test]
+    fn a_day_beyond_the_calendar_has_its_last_date() {
+        assert_eq!(Day(u32::MAX).to_string(), "9999-12-31");
     }
 
     #[test]

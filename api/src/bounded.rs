@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use crate::text;
+
 /// The limit for configurations, profiles, tokens, keys and certificates: 4 MiB, far more than any of them needs.
 pub const SETTINGS_BYTES_MAX: usize = 4 << 20;
 
@@ -29,13 +31,12 @@ pub fn read_file(path: impl AsRef<Path>, bytes_max: usize) -> io::Result<Vec<u8>
     read(File::open(path)?, bytes_max)
 }
 
-/// Reads a file of text.
+/// Reads a file of text, as [`text::decode`] does. The error quotes nothing of it, because it may hold a secret.
 ///
 /// # Errors
-/// As [`read_file`], and [`io::ErrorKind::InvalidData`] if it is not UTF-8.
+/// As [`read_file`], and [`io::ErrorKind::InvalidData`] if it is not text.
 pub fn read_text(path: impl AsRef<Path>, bytes_max: usize) -> io::Result<String> {
-    String::from_utf8(read_file(path, bytes_max)?)
-        .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not valid UTF-8"))
+    text::decode(&read_file(path, bytes_max)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error.cause))
 }
 
 #[cfg(test)]

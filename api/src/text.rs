@@ -1,36 +1,94 @@
-//! Text files as editors and spreadsheets save them: UTF-8, possibly with invisible byte-order marks.
+//! Text as editors, shells and spreadsheets save it: UTF-8, or UTF-16 with a byte-order mark. No other encoding is guessed.
 
-/// The byte-order mark in UTF-8.
-const MARK: &[u8] = b"\xef\xbb\xbf";
+use std::borrow::Cow;
+use std::io::{self, BufRead, Cursor, Read as _};
+
+use encoding_rs::{Encoding, UTF_8, UTF_16LE};
+
+use crate::bounded;
+
 /// What Windows programs write after the end of a text.
 const CONTROL_Z: char = '\u{1a}';
+/// How many characters before the wrong one an error message shows, so that it can be found.
+const SHOWN_CHARS: usize = 20;
+/// Maximum size of a [`stream`] in UTF-16, which is decoded in memory.
+const UTF16_STREAM_BYTES_MAX: usize = 256 << 20;
 
-/// Removes the byte-order mark, if there is one.
-#[must_use]
-pub fn without_mark(saved: &[u8]) -> &[u8] {
-    saved.trim_prefix(MARK)
+/// Why bytes are not text. Its message quotes some of them, so show only the cause for a secret.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{place}: {cause}; save the file as UTF-8{conversion}")]
+pub struct DecodeError {
+    /// Such as `it is not UTF-8`.
+    pub cause: &'static str,
+    place: String,
+    conversion: &'static str,
 }
 
-/// Removes all byte-order marks. For formats that never contain one: a file that was joined from several may have them
-/// anywhere.
-#[must_use]
-pub fn without_marks(mut saved: Vec<u8>) -> Vec<u8> {
-    let mut kept = 0;
-    for at in 0..saved.len() {
-        saved[kept] = saved[at];
-        kept += 1;
-        if saved[..kept].ends_with(MARK) {
-            kept -= MARK.len();
-        }
+/// The text of a whole file, without byte-order marks.
+///
+/// # Errors
+/// If it has another encoding, or a zero byte.
+pub fn decode(saved: &[u8]) -> Result<String, DecodeError> {
+    let (text, encoding, has_errors) = UTF_8.decode(saved);
+    check(&text, 1, encoding, has_errors)?;
+    // `echo x >> FILE` adds UTF-8, whose bytes are valid UTF-16 for other characters. Only its line end gives it away.
+    if encoding == UTF_16LE && saved.ends_with(b"\n") {
+        let place = format!("line {}", text.lines().count());
+        return Err(DecodeError { cause: "it is not UTF-16, as the lines before it are", place, conversion: "" });
     }
-    saved.truncate(kept);
-    saved
+    Ok(without_inner_marks(&text))
 }
 
-/// Whether it begins as UTF-16 does.
+/// As [`decode`], but invalid bytes become U+FFFD. For formats whose comments may have any encoding, such as PEM. The caller
+/// must refuse that character where it matters.
 #[must_use]
-pub fn is_utf16(saved: &[u8]) -> bool {
-    saved.starts_with(b"\xff\xfe") || saved.starts_with(b"\xfe\xff")
+pub fn decode_lossy(saved: &[u8]) -> String {
+    without_inner_marks(&UTF_8.decode(saved).0)
+}
+
+/// The text of a message, or of a part of a [`stream`], without a byte-order mark. Errors count lines from `first_line`.
+///
+/// # Errors
+/// If it is not UTF-8, or has a zero byte.
+pub fn utf8(first_line: usize, saved: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
+    let (text, has_errors) = UTF_8.decode_with_bom_removal(saved);
+    check(&text, first_line, UTF_8, has_errors).map(|()| text)
+}
+
+/// A file that may be too large to hold, for reading its lines with [`utf8`].
+///
+/// # Errors
+/// Those of the reader, and for UTF-16 those of [`decode`].
+pub fn stream(mut saved: impl BufRead) -> io::Result<impl BufRead> {
+    let decoded = match Encoding::for_bom(saved.fill_buf()?) {
+        Some((encoding, _)) if encoding != UTF_8 => {
+            decode(&bounded::read(&mut saved, UTF16_STREAM_BYTES_MAX)?).map_err(io::Error::other)?
+        }
+        _ => String::new(),
+    };
+    Ok(Cursor::new(decoded).chain(saved))
+}
+
+fn check(text: &str, first_line: usize, encoding: &'static Encoding, has_errors: bool) -> Result<(), DecodeError> {
+    let error = |at: usize, cause, conversion| {
+        let number = first_line + text[..at].matches('\n').count();
+        let before = text[..at].rsplit('\n').next().unwrap_or_default();
+        let begin = before.char_indices().rev().nth(SHOWN_CHARS - 1).map_or(0, |(at, _)| at);
+        Err(DecodeError { cause, place: format!("line {number}, after {:?}", &before[begin..]), conversion })
+    };
+    let invalid = if has_errors { text.find(char::REPLACEMENT_CHARACTER) } else { None };
+    // UTF-16 without a mark, and UTF-32, decode without errors.
+    match (text.find('\0'), invalid) {
+        (Some(at), _) => error(at, "it has a zero byte, as UTF-16 and binary files have", ""),
+        (None, Some(at)) if encoding != UTF_8 => error(at, "it is not valid UTF-16", ""),
+        (None, Some(at)) => error(at, "it is not UTF-8", ", or convert it: iconv -f LATIN1 -t UTF-8 FILE"),
+        (None, None) => Ok(()),
+    }
+}
+
+/// A file that was joined from several can have a byte-order mark at the start of any line.
+fn without_inner_marks(text: &str) -> String {
+    text.split_inclusive(['\n', '\r']).map(|line| line.trim_start_matches('\u{feff}')).collect()
 }
 
 /// Whether it shows nothing: it has only white space of any kind, or the end mark of Windows programs.
@@ -65,56 +123,48 @@ pub fn name(text: &str) -> &str {
     if name.is_empty() { text } else { name }
 }
 
-/// Reads a whole file as text, without its byte-order mark.
-///
-/// # Errors
-/// As [`line()`].
-pub fn whole(saved: &[u8]) -> Result<&str, String> {
-    let Err(error) = std::str::from_utf8(saved) else { return line(1, saved) };
-    let before = &saved[..error.valid_up_to()];
-    let begin = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-    line(1 + before.iter().filter(|byte| **byte == b'\n').count(), &saved[begin..])
-}
-
-/// Reads one line of a file as text. Lines count from 1. A byte-order mark in front is removed from each, because files
-/// are joined.
-///
-/// # Errors
-/// Why the line is not UTF-8, with its number and a way to convert the file.
-pub fn line(number: usize, saved: &[u8]) -> Result<&str, String> {
-    if number == 1 && is_utf16(saved) {
-        return Err("the file is UTF-16: save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8 FILE".to_owned());
-    }
-    let saved = without_mark(saved);
-    std::str::from_utf8(saved).map_err(|error| {
-        let before = String::from_utf8_lossy(&saved[..error.valid_up_to()]);
-        let begin = before.char_indices().rev().nth(SHOWN_CHARS - 1).map_or(0, |(at, _)| at);
-        let place = format!("line {number}, after {:?}: it is not UTF-8", &before[begin..]);
-        format!("{place}; save the file as UTF-8, or convert it: iconv -f LATIN1 -t UTF-8 FILE")
-    })
-}
-
-/// How many characters before the wrong one an error message shows, so that it can be found.
-const SHOWN_CHARS: usize = 20;
-
 #[cfg(test)]
 mod tests {
-    use super::{is_blank, line, name, whole, without_marks};
+    use std::io::read_to_string;
 
-    #[test]
-    fn a_mark_in_front_is_no_part_of_the_text() {
-        assert_eq!(line(1, b"\xef\xbb\xbfone"), Ok("one"));
-        assert_eq!(line(2, "\u{feff}two".as_bytes()), Ok("two"), "the file was joined from several");
-        assert_eq!(without_marks("\u{feff}a\n\u{feff}b".into()), b"a\nb");
+    use super::{decode, decode_lossy, is_blank, name, stream, utf8};
+
+    fn utf16(text: &str, bytes_of: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(bytes_of).collect()
     }
 
     #[test]
-    fn what_is_no_utf8_is_told_with_its_place() {
-        let refused = line(7, b"caf\xe9.png").unwrap_err();
-        assert!(refused.starts_with("line 7, after \"caf\": ") && refused.contains("LATIN1"), "{refused}");
-        assert!(line(1, b"\xff\xfea\0").unwrap_err().contains("UTF-16"));
-        assert!(whole(b"a\nb\ncaf\xe9\nd").unwrap_err().starts_with("line 3, after \"caf\": "));
-        assert_eq!(whole("\u{feff}a\nb".as_bytes()), Ok("a\nb"));
+    fn a_file_with_byte_order_marks_gives_the_clean_text() {
+        let clean = "café\r\n\u{1f600}\u{fffd}\n";
+        let joined = "\u{feff}café\r\n\u{feff}\u{1f600}\u{fffd}\n";
+        for saved in [clean.into(), joined.into(), utf16(joined, u16::to_le_bytes), utf16(joined, u16::to_be_bytes)] {
+            assert_eq!((decode(&saved).unwrap().as_str(), decode_lossy(&saved).as_str()), (clean, clean));
+            let streamed = read_to_string(stream(saved.as_slice()).unwrap()).unwrap();
+            let lines = streamed.split_inclusive('\n').map(|line| utf8(1, line.as_bytes()).unwrap());
+            assert_eq!(lines.collect::<String>(), clean);
+        }
+    }
+
+    #[test]
+    fn another_encoding_is_refused_with_its_place() {
+        let marked = utf16("\u{feff}a\r\n", u16::to_le_bytes);
+        for (saved, expected) in [
+            (b"a\nb\ncaf\xe9\nd".to_vec(), "line 3, after \"caf\": it is not UTF-8"),
+            (utf16("ab\n", u16::to_le_bytes), "line 1, after \"a\": it has a zero byte"),
+            (b"\xff\xfe\0\0a\0\0\0".to_vec(), "line 1, after \"\": it has a zero byte"),
+            ([b"one\n", marked.as_slice()].concat(), "line 2, after \"\u{fffd}\u{fffd}a\": it has a zero byte"),
+            ([marked.as_slice(), b"two\n"].concat(), "line 2: it is not UTF-16"),
+            ([marked.as_slice(), b"b\0c"].concat(), "line 2, after \"b\": it is not valid UTF-16"),
+        ] {
+            let refused = decode(&saved).unwrap_err().to_string();
+            assert!(refused.starts_with(expected), "{refused}");
+        }
+    }
+
+    #[test]
+    fn a_part_of_a_stream_is_never_read_as_utf16() {
+        let refused = utf8(7, b"\xff\xfeab").unwrap_err().to_string();
+        assert!(refused.starts_with("line 7, ") && refused.contains("LATIN1"), "{refused}");
     }
 
     #[test]

@@ -25,7 +25,7 @@ pub(crate) fn token(text: &str) -> Result<Token, Fault> {
     } else {
         return Err(unusable(&error));
     };
-    let kept = text::whole(&kept).map_err(|reason| Fault::usage(format!("read a token: {reason}")))?;
+    let kept = text::decode(&kept).map_err(|reason| Fault::usage(format!("read a token: {reason}")))?;
     kept.parse().map_err(|error| unusable(&error))
 }
 
@@ -50,7 +50,7 @@ mod tests {
         std::fs::write(file.path(), format!("{written}\n")).unwrap();
         assert_eq!(token(file.path().to_str().unwrap()).unwrap(), written);
         assert_eq!(token(&written.to_string()).unwrap(), written);
-        std::fs::write(file.path(), b"\xff\xfeq\0").unwrap();
+        std::fs::write(file.path(), b"q\0l\0").unwrap();
         assert!(token(file.path().to_str().unwrap()).unwrap_err().message.contains("UTF-16"));
         for missing in ["/no/such/file", "nofile.txt"] {
             let refused = token(missing).unwrap_err().message;

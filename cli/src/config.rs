@@ -86,8 +86,8 @@ fn load(file: &Path, file_only: bool) -> Result<Result<Config, Problems>, Fault>
     if file == Path::new("-") {
         let saved = bounded::read(std::io::stdin(), SETTINGS_BYTES_MAX)
             .map_err(|error| Fault::other("read standard input", error))?;
-        let text = text::whole(&saved).map_err(|reason| Fault::usage(format!("read standard input: {reason}")))?;
-        return Ok(Config::parse(text, Path::new("standard input")));
+        let text = text::decode(&saved).map_err(|reason| Fault::usage(format!("read standard input: {reason}")))?;
+        return Ok(Config::parse(&text, Path::new("standard input")));
     }
     let file = Some(file.to_owned());
     let sources = match file_only {

@@ -135,8 +135,8 @@ fn exists(path: &Path) -> Fault {
 /// `npm install` in an empty directory leaves a manifest with nothing but dependencies. Returns the template with those
 /// added; `None` for any other file.
 fn extended(path: &Path, template: &str) -> Option<String> {
-    let bytes = bounded::read_file(path, SETTINGS_BYTES_MAX).ok()?;
-    let existing: Map<String, Value> = serde_json::from_slice(&bytes).ok()?;
+    let text = bounded::read_text(path, SETTINGS_BYTES_MAX).ok()?;
+    let existing: Map<String, Value> = serde_json::from_str(&text).ok()?;
     if existing.keys().any(|key| key != "dependencies") {
         return None;
     }

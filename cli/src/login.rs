@@ -105,7 +105,7 @@ fn ca_file_of(url: &str, directory: &Path, name: &str) -> Option<PathBuf> {
 }
 
 fn read_ca(file: &Path) -> Result<String, Fault> {
-    let read = bounded::read_text(file, SETTINGS_BYTES_MAX).map(|pem| pem.replace('\u{feff}', ""));
+    let read = bounded::read_text(file, SETTINGS_BYTES_MAX);
     read.map_err(|error| Fault::other(format!("read the CA's certificate {}", file.display()), error))
 }
 

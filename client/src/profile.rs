@@ -168,8 +168,8 @@ impl Profile {
             _ => SetupError::Read { what: "a profile", path: path.clone(), source },
         })?;
         let malformed = |reason| SetupError::Malformed { what: "a profile", path: path.clone(), reason };
-        let text = text::whole(&saved).map_err(malformed)?;
-        let profile: Self = toml::from_str(text).map_err(|error| malformed(error.message().to_owned()))?;
+        let text = text::decode(&saved).map_err(|error| malformed(error.to_string()))?;
+        let profile: Self = toml::from_str(&text).map_err(|error| malformed(error.message().to_owned()))?;
         let enters =
             profile.token.is_some() || [&profile.ca, &profile.cert, &profile.key].iter().all(|it| it.is_some());
         if !enters {
@@ -391,19 +391,17 @@ mod tests {
     }
 
     #[test]
-    fn a_profile_in_another_encoding_is_refused_with_the_way_to_convert_it() {
+    fn a_profile_is_read_in_utf16_and_refused_in_latin1() {
         let directory = tempfile::tempdir().unwrap();
         let path = profile(None).write(directory.path(), "ops").unwrap();
         let text = std::fs::read_to_string(&path).unwrap();
-        std::fs::write(&path, format!("\u{feff}{text}")).unwrap();
-        assert_eq!(Profile::read(directory.path(), "ops").unwrap(), profile(None));
-        let utf16 = std::iter::once(0xfeff).chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
-        let latin1 = [text.as_bytes(), b"# caf\xe9\n"].concat();
-        let last = format!("line {}, ", text.lines().count() + 1);
-        for (saved, expected) in [(utf16, "the file is UTF-16"), (latin1, last.as_str())] {
+        let marked = format!("\u{feff}{text}");
+        for saved in [marked.encode_utf16().flat_map(u16::to_le_bytes).collect(), marked.into_bytes()] {
             std::fs::write(&path, saved).unwrap();
-            let error = Profile::read(directory.path(), "ops").unwrap_err().to_string();
-            assert!(error.contains(expected) && error.contains("iconv"), "{error}");
+            assert_eq!(Profile::read(directory.path(), "ops").unwrap(), profile(None));
         }
+        std::fs::write(&path, [text.as_bytes(), b"# caf\xe9\n"].concat()).unwrap();
+        let error = Profile::read(directory.path(), "ops").unwrap_err().to_string();
+        assert!(error.contains(&format!("line {}, ", text.lines().count() + 1)) && error.contains("iconv"), "{error}");
     }
 }

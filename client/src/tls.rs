@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use quinn::crypto::rustls::QuicClientConfig;
 use quorla_api::bounded::{self, SETTINGS_BYTES_MAX};
-use quorla_api::text::without_marks;
+use quorla_api::text::decode_lossy;
 use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -119,7 +119,7 @@ impl Pem {
             path: path.clone(),
             source,
         })?;
-        let pem = without_marks(saved);
+        let pem = decode_lossy(&saved).into_bytes();
         match check(&pem) {
             Ok(()) => Ok(pem),
             Err(reason) => Err(SetupError::Malformed { what, path: path.clone(), reason }),

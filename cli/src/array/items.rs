@@ -12,6 +12,9 @@ use quorla_client::text;
 use crate::exit::Exit;
 use crate::fault::Fault;
 
+/// Enough to tell that a file has too many items.
+const ITEMS_READ_MAX: usize = ARRAY_TASKS_MAX as usize + 1;
+
 /// What ends each item of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
@@ -39,17 +42,19 @@ fn items(name: &str, reader: impl std::io::Read, end: End) -> Result<TaskItems, 
     let mut saved = Vec::new();
     let read = reader.take(u64::try_from(most).unwrap_or(u64::MAX)).read_to_end(&mut saved);
     read.map_err(|error| Fault::other(format!("read {name}"), error))?;
-    let mut items = Vec::new();
-    let mut bytes = 0;
-    for (number, saved) in (1..).zip(pieces(&saved, end)) {
-        let Some(item) = item(name, number, saved, end)? else { continue };
-        bytes += item.len();
-        items.push(item.to_owned());
-        if bytes > ITEMS_BYTES_MAX || u32::try_from(items.len()).is_ok_and(|items| items > ARRAY_TASKS_MAX) {
-            return Err(too_many(name));
-        }
-    }
     if saved.len() >= most {
+        return Err(too_many(name));
+    }
+    let items = match end {
+        End::Line => lines(&saved),
+        End::Null => null_ended(&saved),
+    };
+    let items = items.map_err(|reason| {
+        Fault::usage(format!("read {name}: {reason}"))
+            .hint("Items must be text: rename such files, or convert the list. For find -print0, add --null.")
+    })?;
+    let bytes: usize = items.iter().map(String::len).sum();
+    if bytes > ITEMS_BYTES_MAX || items.len() == ITEMS_READ_MAX {
         return Err(too_many(name));
     }
     if items.is_empty() {
@@ -58,30 +63,22 @@ fn items(name: &str, reader: impl std::io::Read, end: End) -> Result<TaskItems, 
     Ok(TaskItems::Items(items))
 }
 
-/// The parts of a file that may be items.
-fn pieces(saved: &[u8], end: End) -> impl Iterator<Item = &[u8]> {
-    let (saved, separator) = match end {
-        // Editors add a line end to the end of a file.
-        End::Null => (saved.strip_suffix(b"\0\n").or(saved.strip_suffix(b"\0\r\n")).unwrap_or(saved), b'\0'),
-        // A file with carriage returns alone is from an old Mac, or from a spreadsheet that saves like one.
-        End::Line if !saved.contains(&b'\n') => (saved, b'\r'),
-        End::Line => (saved, b'\n'),
-    };
-    saved.split(move |byte| *byte == separator)
+fn lines(saved: &[u8]) -> Result<Vec<String>, String> {
+    let whole = text::decode(saved).map_err(|error| error.to_string())?;
+    // A file with carriage returns alone is from an old Mac, or from a spreadsheet that saves like one.
+    let lines = whole.split(if whole.contains('\n') { '\n' } else { '\r' }).filter(|line| !text::is_blank(line));
+    Ok(lines.take(ITEMS_READ_MAX).map(|line| line.trim_end_matches(['\r', '\u{1a}']).to_owned()).collect())
 }
 
-/// The text of one item. `None` for a blank line.
-fn item<'a>(name: &str, number: usize, saved: &'a [u8], end: End) -> Result<Option<&'a str>, Fault> {
-    let item = text::line(number, saved).map_err(|reason| {
-        let reason = if end == End::Null { reason.replacen("line", "item", 1) } else { reason };
-        Fault::usage(format!("read {name}: {reason}"))
-            .hint("Items must be UTF-8 text: rename such files, or convert the list.")
-    })?;
-    Ok(match end {
-        End::Null => Some(item).filter(|item| !item.is_empty()),
-        End::Line if text::is_blank(item) => None,
-        End::Line => Some(item.trim_end_matches(['\r', '\u{1a}'])),
-    })
+fn null_ended(saved: &[u8]) -> Result<Vec<String>, String> {
+    // Editors add a line end to the end of a file.
+    let saved = saved.strip_suffix(b"\0\n").or(saved.strip_suffix(b"\0\r\n")).unwrap_or(saved);
+    let pieces = (1..).zip(saved.split(|byte| *byte == 0)).filter(|(_, piece)| !piece.is_empty());
+    let item = |(number, piece): (usize, &[u8])| match text::utf8(1, piece) {
+        Ok(item) => Ok(item.into_owned()),
+        Err(error) => Err(format!("item {number}, {error}")),
+    };
+    pieces.take(ITEMS_READ_MAX).map(item).collect()
 }
 
 fn too_many(name: &str) -> Fault {
@@ -124,6 +121,8 @@ mod tests {
             let read = items("x", saved.as_bytes(), end).unwrap();
             assert_eq!(read, TaskItems::Items(vec!["a b".into(), "c".into()]), "{saved:?}");
         }
+        let utf16 = items("x", b"\xff\xfea\0\r\0\n\0\xe9\0".as_slice(), End::Line).unwrap();
+        assert_eq!(utf16, TaskItems::Items(vec!["a".into(), "é".into()]));
         let kept = items("x", "a\rb\n c \n".as_bytes(), End::Line).unwrap();
         assert_eq!(kept, TaskItems::Items(vec!["a\rb".into(), " c ".into()]), "file names may contain these");
     }

@@ -51,14 +51,15 @@ pub(super) fn read(path: &Path, common: &LineDefaults) -> Result<Vec<Line>, Faul
     parse(&name, std::io::BufReader::new(file), common)
 }
 
-fn parse(name: &str, mut reader: impl BufRead, common: &LineDefaults) -> Result<Vec<Line>, Fault> {
+fn parse(name: &str, reader: impl BufRead, common: &LineDefaults) -> Result<Vec<Line>, Fault> {
+    let unread = |error| Fault::other(format!("read {name}"), error);
+    let mut reader = text::stream(reader).map_err(unread)?;
     let mut jobs = Vec::new();
     let mut wrong = Vec::new();
     let mut codes = Vec::new();
     let mut text = Vec::new();
     for number in 1_usize.. {
         text.clear();
-        let unread = |error| Fault::other(format!("read {name}"), error);
         let read = read_line(&mut reader, &mut text).map_err(unread)?;
         if jobs.is_empty() && wrong.is_empty() && ends_in_the_middle(&text) {
             read_rest(&mut reader, &mut text).map_err(unread)?;
@@ -119,8 +120,8 @@ fn read_line(reader: &mut impl BufRead, text: &mut Vec<u8>) -> std::io::Result<u
 
 /// Whether the JSON value that begins here ends in a later line, as in files that `jq` or an editor has formatted.
 fn ends_in_the_middle(text: &[u8]) -> bool {
-    let text = text::without_mark(text);
-    !text.trim_ascii().is_empty() && serde_json::from_slice::<IgnoredAny>(text).is_err_and(|error| error.is_eof())
+    let Ok(text) = text::utf8(1, text) else { return false };
+    !text.trim_ascii().is_empty() && serde_json::from_str::<IgnoredAny>(&text).is_err_and(|error| error.is_eof())
 }
 
 fn read_rest(reader: &mut impl BufRead, text: &mut Vec<u8>) -> std::io::Result<usize> {
@@ -131,16 +132,15 @@ fn read_rest(reader: &mut impl BufRead, text: &mut Vec<u8>) -> std::io::Result<u
 /// If the first line shows that the whole file has another format, the reason. One error is clearer than one for each
 /// line.
 fn foreign(number: usize, text: &[u8]) -> Option<String> {
-    if text::is_utf16(text) {
-        return text::line(number, text).err();
-    }
-    let is_fenced = text::without_mark(text).starts_with(b"```");
+    let is_fenced = text::utf8(number, text).is_ok_and(|text| text.starts_with("```"));
     is_fenced.then(|| format!("line {number}: this is Markdown: remove the lines with ```"))
 }
 
 /// Reads the job in a line; `nth` counts the jobs. `None` for a blank line.
 fn line(number: usize, nth: usize, text: &[u8], common: &LineDefaults) -> Result<Option<GraphJob>, Fault> {
-    let text = text::line(number, text).map_err(|reason| Fault::new(Exit::USAGE, "invalid_request", reason))?;
+    let text =
+        text::utf8(number, text).map_err(|error| Fault::new(Exit::USAGE, "invalid_request", error.to_string()))?;
+    let text: &str = &text;
     if text::is_blank(text) {
         return Ok(None);
     }
@@ -293,16 +293,17 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_no_list_of_jobs_is_told_once() {
-        let utf16 = "{\"command\": [\"a\"]}\r\n".repeat(3);
-        let utf16 = std::iter::once(0xfeff).chain(utf16.encode_utf16()).flat_map(u16::to_le_bytes).collect();
-        let fenced = b"```json\n{\"command\": [\"a\"]}\n```\n".to_vec();
-        for (saved, expected) in [(utf16, "UTF-16"), (fenced, "```")] {
-            let saved: Vec<u8> = saved;
-            let fault = parse("x", saved.as_slice(), &common(None)).unwrap_err();
-            assert_eq!(fault.details.len(), 1, "{fault:?}");
-            assert!(fault.details[0].contains(expected), "{fault:?}");
-        }
+    fn a_file_in_utf16_is_read() {
+        let text = "\u{feff}{\"command\": [\"é\"]}\r\n".repeat(3);
+        let saved: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let jobs = parse("x", saved.as_slice(), &common(None)).unwrap();
+        assert_eq!((jobs.len(), jobs[2].wanted.job.command[0].as_str()), (3, "é"));
+    }
+
+    #[test]
+    fn markdown_is_told_once() {
+        let fault = parse("x", "```json\n{\"command\": [\"a\"]}\n```\n".as_bytes(), &common(None)).unwrap_err();
+        assert!(fault.details.len() == 1 && fault.details[0].contains("```"), "{fault:?}");
     }
 
     #[test]

@@ -62,10 +62,10 @@ pub(super) async fn large_json(attempt: &str, argument: Option<&str>, output: &O
 
 /// Checks that the input is JSON, so that a typing mistake is reported at once and costs no attempt.
 pub(crate) fn checked_json(attempt: &str, input: &[u8]) -> Result<Vec<u8>, Fault> {
-    let refuse = |reason| Fault::usage(format!("{attempt}: its input is not JSON: {reason}"));
-    let text = text::whole(input).map_err(refuse)?;
-    match serde_json::from_str::<IgnoredAny>(text) {
-        Ok(_) => Ok(text.as_bytes().to_vec()),
+    let refuse = |reason: String| Fault::usage(format!("{attempt}: its input is not JSON: {reason}"));
+    let text = text::decode(input).map_err(|error| refuse(error.to_string()))?;
+    match serde_json::from_str::<IgnoredAny>(&text) {
+        Ok(_) => Ok(text.into_bytes()),
         Err(error) => Err(refuse(error.to_string()).hint(
             "Put the JSON, with its own double quotes, into single quotes for the shell: '{\"width\": 64}', '\"text\"'",
         )),

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use quorla_client::limits::SECRET_BYTES_MAX;
-use quorla_client::text::without_mark;
+use quorla_client::text::decode;
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyModifiers};
 use ratatui::crossterm::terminal::{disable_raw_mode, enable_raw_mode};
 use tokio::task::spawn_blocking;
@@ -19,6 +19,8 @@ use crate::output::Output;
 const QUIET: Duration = Duration::from_secs(2);
 /// Input that follows a line break this soon is part of pasted text. If it were left unread, the shell would run it.
 const PASTE_PAUSE: Duration = Duration::from_millis(100);
+/// Enough to tell that a value is too long, also in UTF-16.
+const READ_BYTES_MAX: usize = 3 * SECRET_BYTES_MAX;
 
 pub(super) async fn read(name: &str, file: Option<PathBuf>, output: &Output) -> Result<String, Fault> {
     if file.is_none() && io::stdin().is_terminal() {
@@ -39,10 +41,9 @@ pub(super) async fn read(name: &str, file: Option<PathBuf>, output: &Output) -> 
     text(&read.expect("reading does not panic").map_err(|error| Fault::other(format!("read {source}"), error))?)
 }
 
-/// Reads enough to tell that a value is too long.
 fn read_bounded(source: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    source.take(u64::try_from(2 * SECRET_BYTES_MAX).expect("the bound fits 64 bits")).read_to_end(&mut bytes)?;
+    source.take(u64::try_from(READ_BYTES_MAX).expect("the bound fits 64 bits")).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
@@ -85,16 +86,21 @@ fn read_keys() -> io::Result<Option<String>> {
 /// Drops the line break that `echo` and editors add to a password. Several lines stay as they are: ssh needs the last line
 /// break of a key.
 fn text(bytes: &[u8]) -> Result<String, Fault> {
-    let bytes = without_mark(bytes);
-    let line = bytes.strip_suffix(b"\r\n").or_else(|| bytes.strip_suffix(b"\n"));
-    let bytes = line.filter(|line| !line.contains(&b'\n')).unwrap_or(bytes);
-    if bytes.len() > SECRET_BYTES_MAX {
+    let too_long = || {
         let message = format!("set a secret: the value has more than {SECRET_BYTES_MAX} bytes");
-        return Err(Fault::new(Exit::LIMITED, "limit_exceeded", message)
-            .hint("Encrypt large data, and store only its key as a secret."));
+        Fault::new(Exit::LIMITED, "limit_exceeded", message)
+            .hint("Encrypt large data, and store only its key as a secret.")
+    };
+    if bytes.len() >= READ_BYTES_MAX {
+        return Err(too_long());
     }
-    String::from_utf8(bytes.to_vec())
-        .map_err(|_| Fault::usage("set a secret: the value is not UTF-8 text").hint("Encode binary data with base64."))
+    let whole = decode(bytes).map_err(|error| {
+        Fault::usage(format!("set a secret: the value is not text: {}", error.cause))
+            .hint("Save it as UTF-8. Encode binary data with base64.")
+    })?;
+    let line = whole.strip_suffix("\r\n").or_else(|| whole.strip_suffix('\n'));
+    let value = line.filter(|line| !line.contains('\n')).unwrap_or(&whole);
+    if value.len() > SECRET_BYTES_MAX { Err(too_long()) } else { Ok(value.to_owned()) }
 }
 
 #[cfg(test)]
@@ -106,6 +112,16 @@ mod tests {
         for (given, value) in [("a\n", "a"), ("\u{feff}a\r\n", "a"), (" a ", " a "), ("a\nb\n", "a\nb\n")] {
             assert_eq!(text(given.as_bytes()).unwrap(), value);
         }
+    }
+
+    #[test]
+    fn a_value_in_utf16_is_read_whole_or_refused() {
+        let read = |letters| {
+            let saved = [b"\xff\xfe".to_vec(), b"x\0".repeat(letters)].concat();
+            text(&read_bounded(saved.as_slice()).unwrap())
+        };
+        assert_eq!(read(SECRET_BYTES_MAX).unwrap(), "x".repeat(SECRET_BYTES_MAX));
+        assert_eq!(read(2 * SECRET_BYTES_MAX).unwrap_err().exit, Exit::LIMITED);
     }
 
     #[test]

@@ -105,20 +105,15 @@ fn decode(saved: &[u8]) -> Result<String, Mistake> {
         let reason = format!("the file is larger than {DEFINITION_FILE_BYTES_MAX} bytes");
         return Err(Mistake::of_file(reason).code(ErrorCode::LimitExceeded));
     }
-    if saved.contains(&0) && !text::is_utf16(saved) {
-        return Err(Mistake::of_file("the file has NUL bytes, so it is binary or UTF-16: save it as UTF-8 text"));
-    }
-    let whole = text::whole(saved).map_err(Mistake::of_file)?;
-    if text::is_blank(whole) {
+    let whole = text::decode(saved).map_err(|error| Mistake::of_file(error.to_string()))?;
+    if text::is_blank(&whole) {
         return Err(Mistake::of_file("the file is empty"));
     }
     if whole.trim_start().starts_with("```") {
         return Err(Mistake::of_file("this is Markdown: remove the lines with ```"));
     }
     // A script in a string of several lines would not run with carriage returns.
-    let unix = whole.trim_end_matches('\u{1a}').replace("\r\n", "\n").replace('\r', "\n");
-    // A file that was joined from several can have a byte-order mark at the start of any line.
-    Ok(unix.split_inclusive('\n').map(|line| line.trim_start_matches('\u{feff}')).collect())
+    Ok(whole.trim_end_matches('\u{1a}').replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 /// What to do about a character that word processors and web pages add. `None` for other characters.

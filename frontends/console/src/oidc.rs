@@ -283,7 +283,7 @@ async fn read_secret(file: PathBuf) -> Result<String, ErrorBody> {
     let read = tokio::task::spawn_blocking(move || bounded::read_text(file, bounded::SETTINGS_BYTES_MAX));
     let secret = read.await.expect("reading a file does not panic");
     let secret = secret.map_err(|error| failed(format!("oidc.client_secret_file can't be read: {error}")))?;
-    Ok(secret.trim_start_matches('\u{feff}').trim().to_owned())
+    Ok(secret.trim().to_owned())
 }
 
 fn lists(list: Option<&[String]>, item: &str) -> bool {

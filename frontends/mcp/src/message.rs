@@ -88,11 +88,9 @@ impl MessageOrBatch {
     /// Accepts a byte-order mark. The error is the response to send.
     pub(crate) fn parse(bytes: &[u8], allows_batches: bool) -> Result<Self, Value> {
         let unreadable = |why: String| Failure::new(PARSE_ERROR, format!("read the message: {why}")).without_id();
-        if text::is_utf16(bytes) {
-            return Err(unreadable("it is UTF-16; send UTF-8".to_owned()));
-        }
-        let value: Value = serde_json::from_slice(text::without_mark(bytes))
-            .map_err(|error| unreadable(format!("it is not JSON: {error}")))?;
+        let text = text::utf8(1, bytes).map_err(|error| unreadable(format!("it is not JSON: {}", error.cause)))?;
+        let value: Value =
+            serde_json::from_str(&text).map_err(|error| unreadable(format!("it is not JSON: {error}")))?;
         match value {
             Value::Array(members) if allows_batches && (1..=BATCH_MAX).contains(&members.len()) => {
                 Ok(Self::Batch(members.into_iter().map(Message::read).collect()))

@@ -6,7 +6,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use futures::stream::{self, AbortHandle, BoxStream, SelectAll, Stream, StreamExt as _};
-use quorla_client::text::without_mark;
+use quorla_client::text;
 use quorla_console::ClusterConnection;
 use serde_json::Value;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _};
@@ -85,7 +85,7 @@ impl Connection {
             let message = format!("read the message: a line may have at most {LINE_BYTES_MAX} bytes");
             return Some(Failure::new(INVALID_REQUEST, message).without_id());
         };
-        if without_mark(&line).trim_ascii().is_empty() {
+        if text::utf8(1, &line).is_ok_and(|line| line.trim_ascii().is_empty()) {
             return None;
         }
         match MessageOrBatch::parse(&line, self.initialized.is_some_and(Client::has_batches)) {

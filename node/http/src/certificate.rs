@@ -9,7 +9,7 @@ use std::{
 
 use quorla_api::{
     bounded::{self, SETTINGS_BYTES_MAX},
-    text::without_marks,
+    text::decode_lossy,
 };
 use quorla_node_base::config::{TlsFiles, TlsVersion};
 use rustls::{
@@ -122,7 +122,7 @@ impl LoadedCertificate {
 
 fn pem(files: &TlsFiles) -> Result<[Vec<u8>; 2], CertificateError> {
     let read = |path: &Path| match bounded::read_file(path, SETTINGS_BYTES_MAX) {
-        Ok(saved) => Ok(without_marks(saved)),
+        Ok(saved) => Ok(decode_lossy(&saved).into_bytes()),
         Err(source) => Err(CertificateError::File { path: path.to_owned(), source }),
     };
     Ok([read(&files.certificate)?, read(&files.key)?])

@@ -11,7 +11,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use bytes::Bytes;
-use quorla_api::text::without_mark;
+use quorla_api::text::utf8;
 use schemars::JsonSchema;
 use serde::{
     Deserialize, Deserializer,
@@ -235,9 +235,8 @@ pub async fn json_body(asked: &RequestContext, received: &mut Received) -> Answe
 
 /// Parses a JSON body.
 pub fn read_json<T: DeserializeOwned>(bytes: &[u8]) -> Answer<T> {
-    let text = std::str::from_utf8(without_mark(bytes));
-    let text = text.map_err(|_| Problem::invalid("read the body: it is not UTF-8"))?;
-    serde_json::from_str(text).map_err(|error| Problem::misread("read the body", &error.to_string()))
+    let text = utf8(1, bytes).map_err(|error| Problem::invalid(format!("read the body: {}", error.cause)))?;
+    serde_json::from_str(&text).map_err(|error| Problem::misread("read the body", &error.to_string()))
 }
 
 fn check_json(headers: &HeaderMap) -> Answer<()> {

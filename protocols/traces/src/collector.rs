@@ -69,7 +69,10 @@ impl CollectorSettings {
     }
 
     fn client(&self) -> Result<Client, String> {
-        let read = |path: &Path| std::fs::read(path).map_err(|error| format!("read {}: {error}", path.display()));
+        let read = |path: &Path| match std::fs::read(path) {
+            Ok(saved) => Ok(quorla_api::text::decode_lossy(&saved).into_bytes()),
+            Err(error) => Err(format!("read {}: {error}", path.display())),
+        };
         let mut builder = client_builder(ProxyUse::Never);
         if let Some(ca) = &self.ca {
             builder = builder.tls_certs_only(Certificate::from_pem_bundle(&read(ca)?).map_err(cause)?);

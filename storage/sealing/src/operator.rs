@@ -17,7 +17,7 @@ impl OperatorKeys {
     /// # Errors
     /// What is wrong with the text, without quoting it.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..);
+        let lines = text.lines().map(str::trim).zip(1..);
         let key = |(line, number): (&str, u32)| {
             let bytes = from_hex(line).and_then(|bytes| bytes.try_into().ok());
             bytes.map(Key::of).ok_or_else(|| format!("line {number} is not a key of 64 hexadecimal digits"))
@@ -72,7 +72,7 @@ mod tests {
         let [new, former] = ["1a", "2B"].map(|byte| byte.repeat(32));
         let data_key = Key::generate();
         let wrapped = OperatorKeys::parse(&former).unwrap().wanted().unwrap().wrap(&data_key);
-        let both = OperatorKeys::parse(&format!("\u{feff}{new}\r\n\n {former} ")).unwrap();
+        let both = OperatorKeys::parse(&format!("{new}\r\n\n {former} ")).unwrap();
         assert_eq!(both.wanted().unwrap().fingerprint(), Key::of([0x1a; 32]).fingerprint());
         assert_eq!(both.open(&wrapped).unwrap().fingerprint(), data_key.fingerprint());
         assert_eq!(OperatorKeys::parse(&new).unwrap().open(&wrapped).unwrap_err().code(), "encryption_key_wrong");

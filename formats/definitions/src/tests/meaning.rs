@@ -50,6 +50,8 @@ fn byte_order_marks_and_line_ends_make_no_difference() {
         for saved in [format!("\u{feff}{text}"), text.replace('\n', "\r\n") + "\u{1a}", text.replace('\n', "\r")] {
             assert_eq!(accepted(&saved).job.command, ["one\ntwo\n"], "{saved:?}");
         }
+        let utf16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(crate::read_definition(&utf16, None).unwrap().definition.job.command, ["one\ntwo\n"]);
     }
 }
 

@@ -138,7 +138,7 @@ fn missing_keys_and_pitfalls_of_the_formats_are_explained() {
         assert!(message.starts_with(&format!("line {line}: ")) && message.contains(cause), "{message}\n{text}");
     }
     for (saved, cause) in
-        [(&b"\xff\xfen\0"[..], "UTF-16"), (b"n\0a\0", "UTF-16"), (b"#\n# \xe4", "line 2"), (b"\n", "empty")]
+        [(&b"\xff\xfen\0a"[..], "UTF-16"), (b"n\0a\0", "UTF-16"), (b"#\n# \xe4", "line 2"), (b"\n", "empty")]
     {
         assert!(refused(saved).to_string().contains(cause), "{saved:?}");
     }

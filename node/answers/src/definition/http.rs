@@ -218,7 +218,7 @@ impl Input for RunInput {
             return Ok(Self(None));
         }
         read_json::<IgnoredAny>(&body)?;
-        Ok(Self(Some(quorla_api::text::without_mark(&body).into())))
+        Ok(Self(Some(quorla_api::text::decode_lossy(&body).as_bytes().into())))
     }
 }
 

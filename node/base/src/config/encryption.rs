@@ -10,7 +10,10 @@ use std::{
     time::Duration,
 };
 
-use quorla_api::bounded::{self, SETTINGS_BYTES_MAX};
+use quorla_api::{
+    bounded::{self, SETTINGS_BYTES_MAX},
+    text::decode_lossy,
+};
 use quorla_sealing::{KeyError, OperatorKeys};
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -61,7 +64,7 @@ impl KeySource {
             Self::Credential(name) => read_credential(name),
             Self::Command(command) => run(command, COMMAND_MAX),
         };
-        let keys = read.and_then(|bytes| OperatorKeys::parse(&String::from_utf8_lossy(&bytes)));
+        let keys = read.and_then(|bytes| OperatorKeys::parse(&decode_lossy(&bytes)));
         keys.map_err(|reason| KeyError::Source { from: source.to_string(), reason })
     }
 }

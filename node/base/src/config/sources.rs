@@ -26,8 +26,8 @@ pub(super) fn collect(sources: &Sources, problems: &mut Problems) -> Draft {
     let mut draft = Draft::default();
     if let Some(path) = &sources.file {
         let saved = bounded::read_file(path, SETTINGS_BYTES_MAX).map_err(|error| error.to_string());
-        match saved.as_deref().map_err(Clone::clone).and_then(text::whole) {
-            Ok(text) => read_text(text, path, &mut draft, problems),
+        match saved.and_then(|saved| text::decode(&saved).map_err(|error| error.to_string())) {
+            Ok(text) => read_text(&text, path, &mut draft, problems),
             Err(reason) => problems.add(
                 ProblemCode::Unreadable,
                 &Origin::File { path: path.clone(), line: 0 },

@@ -318,15 +318,16 @@ fn memory_without_a_unit_is_refused_where_it_is_no_number_of_bytes() {
 }
 
 #[test]
-fn a_file_in_another_encoding_is_refused_with_the_way_to_convert_it() {
+fn a_file_with_a_byte_order_mark_is_read_and_other_encodings_are_refused() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("cluster.toml");
     let load = || Config::load(&Sources { file: Some(path.clone()), ..Sources::default() });
     std::fs::write(&path, "\u{feff}[node]\r\nname = \"n7\"\r\n").unwrap();
     assert_eq!(load().unwrap().node.name, "n7");
-    for (saved, expected) in
-        [(b"\xff\xfe[\0n\0".as_slice(), "UTF-16"), (b"[node]\n# caf\xe9\n", "line 2, after \"# caf\"")]
-    {
+    let utf16: Vec<u8> = "\u{feff}[node]\r\nname = \"n8\"".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    std::fs::write(&path, utf16).unwrap();
+    assert_eq!(load().unwrap().node.name, "n8");
+    for (saved, expected) in [(b"[\0n\0".as_slice(), "UTF-16"), (b"[node]\n# caf\xe9\n", "line 2, after \"# caf\"")] {
         std::fs::write(&path, saved).unwrap();
         let problems = load().unwrap_err();
         assert_eq!(problems.iter().count(), 1);

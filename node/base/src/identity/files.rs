@@ -14,7 +14,7 @@ use std::{
 
 use quorla_api::{
     bounded::{self, SETTINGS_BYTES_MAX},
-    text::without_marks,
+    text::decode_lossy,
 };
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 
@@ -202,9 +202,10 @@ fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, IdentityErr
     Ok(found)
 }
 
-/// Reads a file of text. Some editors put byte-order marks into it, which would hide the first certificate.
+/// Reads a file of text as UTF-8 without byte-order marks, which would hide a certificate.
 fn read(path: &Path) -> Result<Vec<u8>, IdentityError> {
-    bounded::read_file(path, SETTINGS_BYTES_MAX).map(without_marks).map_err(|source| file_error("read", path, source))
+    let saved = bounded::read_file(path, SETTINGS_BYTES_MAX).map_err(|source| file_error("read", path, source))?;
+    Ok(decode_lossy(&saved).into_bytes())
 }
 
 fn not_pem(path: &Path, what: &'static str, source: rustls::pki_types::pem::Error) -> IdentityError {

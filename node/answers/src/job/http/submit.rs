@@ -290,9 +290,9 @@ impl Lines {
 
 /// Parses a job from JSON. An error has the position of the mistake, and the most similar valid name.
 fn read_job(lines_before: usize, text: &[u8]) -> Answer<JobRequest> {
-    let line = text::line(lines_before + 1, text);
+    let line = text::utf8(lines_before + 1, text);
     let text = line.map_err(|reason| Problem::invalid(format!("read a job from JSON: {reason}")))?;
-    JobRequest::from_json_after(lines_before, text).map_err(|error| {
+    JobRequest::from_json_after(lines_before, &text).map_err(|error| {
         let code = match error {
             ReadJobError::UnknownField { .. } => ErrorCode::UnknownField,
             ReadJobError::Malformed { .. } => ErrorCode::InvalidRequest,

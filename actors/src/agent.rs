@@ -19,7 +19,6 @@ use quorla_ledger::{
     reply::Reply,
     step::Requester,
     units::Millis,
-    version::QUEUE_RATES,
 };
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use ractor_cluster::RactorMessage;
@@ -123,8 +122,6 @@ pub(crate) struct AgentState {
     retired: watch::Sender<bool>,
     draining: Option<Draining>,
     guard: Guard,
-    /// When to try again to register counted resources.
-    counted_again_at: Millis,
     /// Started attempts that were not reported to the leader yet.
     begun: Vec<Fence>,
 }
@@ -175,7 +172,6 @@ impl Actor for Agent {
             retired: watch::Sender::default(),
             draining: None,
             guard: Guard::default(),
-            counted_again_at: Millis(0),
             begun: Vec::new(),
         };
         state.perform(&myself, outputs);
@@ -258,7 +254,6 @@ impl AgentState {
     fn look(&mut self) {
         self.bell.answer();
         self.guard();
-        self.complete_registration();
     }
 
     fn heard(&mut self, myself: &ActorRef<AgentMessage>, message: ToAgent) -> Vec<Output> {
@@ -347,12 +342,8 @@ impl AgentState {
         }
     }
 
-    /// Reports all starts again, because a new leader knows none. An older leader would not understand the message, but
-    /// none exists once a command of the version that introduced rates was applied.
+    /// Reports all starts again, because a new leader knows none.
     fn report_all_begun(&mut self) {
-        if inspect(&*self.arguments.replica, |ledger| ledger.command_version() < QUEUE_RATES) {
-            return;
-        }
         let begun = self.holdings.running().filter(|fence| self.arguments.kind.has_begun(*fence));
         let fences: Vec<Fence> = begun.collect();
         self.report_begun(fences);

@@ -74,7 +74,7 @@ pub struct InstanceLoad {
     pub requests: u32,
     /// The most requests that were open at once in the last seconds, so that short ones count too.
     pub requests_peak: u32,
-    /// How its requests have ended since its start. Older nodes don't say.
+    /// How its requests have ended since its start.
     #[serde(default)]
     pub tally: FailureCounts,
 }

@@ -193,16 +193,16 @@ pub struct Welcome {
     pub is_leader: bool,
     /// Client addresses of the cluster's nodes.
     pub addresses: Vec<String>,
-    /// The caller's name: the person of its token, else the name of its token or certificate. None from older servers.
+    /// The caller's name: the person of its token, else the name of its token or certificate.
     #[serde(default)]
     pub name: Option<String>,
-    /// What the caller may do. None from older servers.
+    /// What the caller may do.
     #[serde(default)]
     pub role: Option<TokenRole>,
-    /// The cluster's name. None from older servers.
+    /// The cluster's name.
     #[serde(default)]
     pub cluster_name: Option<String>,
-    /// The limits of the caller's token. None if it has none, and from older servers.
+    /// The limits of the caller's token. None if it has none.
     #[serde(default)]
     pub limits: Option<Box<TokenLimits>>,
     /// The team in which the caller acts: that of its token, or the one that it has chosen. None if it has neither.

@@ -53,8 +53,6 @@ use crate::value::ValueQuery;
 
 /// The version of the client plane that this library speaks.
 pub const PROTOCOL_VERSION: u16 = GROWTH.newest() as u16;
-/// The oldest version that is still supported.
-pub const PROTOCOL_VERSION_MIN: u16 = 1;
 
 /// One request of the client plane.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

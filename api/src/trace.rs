@@ -193,14 +193,6 @@ impl Request {
         )
     }
 
-    /// R59: removes what older nodes can't read.
-    pub fn drop_traceparent(&mut self) {
-        self.each_traceparent(|own| *own = None);
-        if let Self::Step(StepRequest::Run(step)) = self {
-            step.job.traceparent = None;
-        }
-    }
-
     fn each_traceparent(&mut self, change: impl Fn(&mut Option<Traceparent>)) {
         match self {
             Self::Submit(submit) | Self::Run(submit) => change(&mut submit.job.traceparent),

@@ -11,9 +11,6 @@ use crate::fault::Fault;
 use crate::output::{Document, Output, Table, ago, date, json, printed};
 use crate::session::Session;
 
-/// From this version of the protocol on, a node finds the queue of an agent.
-const FINDS_QUEUES: u16 = 4;
-
 const LIST_EXAMPLES: &str = "Examples:\n  quorla agent list\n  quorla agent list --function chat\n\n\
     An agent is a function with a key, such as a customer: `quorla call chat --key ann '\"hello\"'`. Calls with the same key \
     run one at a time, in their order, and can keep state for the next call.";
@@ -61,10 +58,9 @@ pub(crate) struct AgentSelector {
 }
 
 impl AgentSelector {
-    async fn key(self, client: &Client) -> Result<FunctionKey, Fault> {
+    fn key(self) -> FunctionKey {
         let (function, key) = self.agent;
-        let any = if client.welcome().await?.version >= FINDS_QUEUES { "" } else { "default" };
-        Ok(FunctionKey { queue: self.queue.unwrap_or_else(|| any.to_owned()), function, key })
+        FunctionKey { queue: self.queue.unwrap_or_default(), function, key }
     }
 }
 
@@ -79,7 +75,7 @@ pub(crate) async fn run(command: AgentCommand, session: &Session, output: &Outpu
         AgentCommand::List(list) => self::list(list, session, output).await,
         AgentCommand::Info(named) => {
             let client = session.connect().await?.client;
-            let view = client.agent(named.key(&client).await?).await?;
+            let view = client.agent(named.key()).await?;
             printed(output, &document(&view, client.server_ms()), Exit::OK)
         }
         AgentCommand::State(state) => state::show(state, session, output).await,

@@ -1,12 +1,11 @@
-//! `quorla audit`: lists, verifies and starts the audit log.
+//! `quorla audit`: lists and verifies the audit log.
 
 use clap::{Args, Subcommand};
 use quorla_client::audit_chain::{Broken, Verification};
 use quorla_client::words::who;
-use quorla_client::{AuditPage, AuditQuery, AuditRequest, AuditRow, Client, ListOrder, Request};
+use quorla_client::{AuditQuery, AuditRow, Client, ListOrder};
 use quorla_console::readable_audit_detail;
 
-use crate::dry_run::DryRun;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::number::between;
@@ -19,9 +18,7 @@ const VERIFY_EXAMPLES: &str = "Example:\n  quorla audit verify\n\n\
     Keep the hash that it prints outside of the cluster, and pass it to a later run with --against. That also shows \
     whether the whole chain was replaced. Exits with 1 if the log is not intact.";
 const START_EXAMPLES: &str = "Example:\n  quorla audit start\n\n\
-    Only clusters that were created with release 0.1 or 0.2 need this. They also start the log when they first use a \
-    feature that 0.1 lacks. From then on, their nodes can't go back to that release.";
-const NOT_STARTED: &str = "quorla: this cluster writes no audit log yet; to start it: quorla audit start";
+    Every cluster writes its audit log, so this command changes nothing.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuditCommand {
@@ -35,10 +32,10 @@ pub(crate) enum AuditCommand {
         #[arg(long, value_name = "HASH", value_parser = hash)]
         against: Option<String>,
     },
-    /// Start the audit log, if the cluster does not write it yet
+    /// Confirm that the cluster writes its audit log
     #[command(after_help = START_EXAMPLES)]
     Start {
-        /// Show whether the log is started, and change nothing
+        /// Has no effect
         #[arg(long)]
         dry_run: bool,
     },
@@ -67,21 +64,13 @@ pub(crate) async fn run(command: AuditCommand, session: &Session, output: &Outpu
     let Connected { client, profile, .. } = session.connect().await?;
     let document = match command {
         AuditCommand::List(arguments) => list(arguments, &client, output).await?,
-        AuditCommand::Verify { against } => verify(against, &client, output).await?,
-        AuditCommand::Start { dry_run } => {
-            let was_started = client.audit(AuditQuery { limit: Some(1), ..AuditQuery::default() }).await?.is_started;
-            let state = match (was_started, dry_run) {
-                (true, _) => "was already started",
-                (false, true) => {
-                    DryRun::of(&client, &Request::Audit(AuditRequest::Start)).await.map(|_| "would be started")?
-                }
-                (false, false) => client.start_audit().await.map(|()| "is started")?,
-            };
-            output.say(format!("quorla: the audit log {state} (profile {profile})"));
-            let is_started = was_started || !dry_run;
+        AuditCommand::Verify { against } => verify(against, &client).await?,
+        AuditCommand::Start { dry_run: _ } => {
+            client.audit(AuditQuery { limit: Some(1), ..AuditQuery::default() }).await?;
+            output.say(format!("quorla: the audit log was already started (profile {profile})"));
             let mut table = Table::pairs();
-            table.pair("started", if is_started { "yes" } else { "no" });
-            Document { json: serde_json::json!({ "is_started": is_started }), table, ids: Vec::new() }
+            table.pair("started", "yes");
+            Document { json: serde_json::json!({ "is_started": true }), table, ids: Vec::new() }
         }
     };
     printed(output, &document, Exit::OK)
@@ -92,7 +81,7 @@ async fn list(arguments: List, client: &Client, output: &Output) -> Result<Docum
     let mut query = AuditQuery { by, action, target, limit: (!all).then_some(limit), ..AuditQuery::default() };
     let mut rows = Vec::new();
     loop {
-        let page = read(client, &query, output).await?;
+        let page = client.audit(query.clone()).await?;
         query.limit = query.limit.map(|left| left.saturating_sub(page.rows.len().try_into().unwrap_or(u32::MAX)));
         query.from = page.next;
         rows.extend(page.rows);
@@ -120,7 +109,7 @@ async fn verify(against: Option<String>, client: &Client, output: &Output) -> Re
         .hint("Verify it with a token that sees all teams, and without --team."));
     }
     let mut query = AuditQuery { order: ListOrder::Oldest, ..AuditQuery::default() };
-    let mut page = read(client, &query, output).await?;
+    let mut page = client.audit(query.clone()).await?;
     let mut verification = Verification::new(&page, against);
     while let Some(next) = verification.check(&page).map_err(broken)? {
         query.from = Some(next);
@@ -133,14 +122,6 @@ async fn verify(against: Option<String>, client: &Client, output: &Output) -> Re
     table.pair("newest hash", &verified.newest.hash);
     table.maybe("given hash", verified.noted_at.map(|sequence| format!("matches row {sequence}")));
     Ok(Document { json: json(&verified), table, ids: vec![verified.newest.hash] })
-}
-
-async fn read(client: &Client, query: &AuditQuery, output: &Output) -> Result<AuditPage, Fault> {
-    let page = client.audit(query.clone()).await?;
-    if !page.is_started {
-        output.say(NOT_STARTED);
-    }
-    Ok(page)
 }
 
 fn hash(text: &str) -> Result<String, String> {

@@ -125,9 +125,9 @@ async fn incomplete_voters(client: &Client, status: &ClusterStatus) -> Vec<Strin
         return Vec::new();
     }
     let is_reachable = |name: &str| status.nodes.iter().any(|node| node.name == name && node.reachable);
-    match tokio::time::timeout(FILES_WAIT, copies::read(client, status)).await {
-        Ok(Ok(Some(files))) => copies::incomplete(&files, is_reachable),
-        Ok(Ok(None) | Err(_)) => Vec::new(),
+    match tokio::time::timeout(FILES_WAIT, client.files_status()).await {
+        Ok(Ok(files)) => copies::incomplete(&files, is_reachable),
+        Ok(Err(_)) => Vec::new(),
         Err(_) => vec!["the voters have not said in time which file sets they have".to_owned()],
     }
 }

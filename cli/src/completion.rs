@@ -226,8 +226,7 @@ async fn events(client: Client) -> Result<Candidates, Error> {
 async fn functions(client: Client) -> Result<Candidates, Error> {
     let workers = client.workers().await?;
     let mut names: Vec<String> = workers.iter().flat_map(|worker| worker.functions.iter().map(function_name)).collect();
-    // An older node keeps no descriptions, and refuses the request.
-    names.extend(client.functions().await.unwrap_or_default().into_iter().map(|function| function.name));
+    names.extend(client.functions().await?.into_iter().map(|function| function.name));
     names.sort();
     names.dedup();
     Ok(names.into_iter().map(CompletionCandidate::new).collect())

@@ -111,7 +111,9 @@ fn read_ca(file: &Path) -> Result<String, Fault> {
 
 fn url_error(url: &str, error: OpenError) -> Error {
     match error {
-        OpenError::Unreachable(reason) => Error::Unavailable { attempted: "log in", addresses: url.to_owned(), reason },
+        OpenError::Unreachable(reason) => {
+            Error::Unavailable { attempted: "log in", addresses: url.to_owned(), reason, has_failed_handshake: false }
+        }
         OpenError::Denied(reason) => ErrorBody::new(ErrorCode::Denied, format!("log in at {url}: {reason}")).into(),
         OpenError::Unusable { reason, hint } => {
             ErrorBody::new(ErrorCode::InvalidRequest, format!("log in at {url}: {reason}")).hint(hint).into()

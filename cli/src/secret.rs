@@ -153,15 +153,7 @@ async fn remove(arguments: Remove, session: &Session, output: &Output) -> Result
     let Connected { client, profile, .. } = session.connect().await?;
     let changed = match dry_run {
         false => client.remove_secret(&name, idempotency_key).await?,
-        true if client.welcome().await?.version > 2 => client.check_secret_removal(&name).await?,
-        // A node of release 0.2.0 can only list secrets, so look for this one in the list.
-        true => {
-            let secret = client.secrets().await?.into_iter().find(|secret| secret.name == name).ok_or_else(|| {
-                Fault::new(Exit::NOT_FOUND, "not_found", format!("remove a secret: there is no secret {name}"))
-                    .hint("See all of them: quorla secret list")
-            })?;
-            SecretChanged { name: secret.name, version: secret.version, used_by: Vec::new() }
-        }
+        true => client.check_secret_removal(&name).await?,
     };
     output.say(format!(
         "quorla: the secret {name} {} removed (profile {profile})",

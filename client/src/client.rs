@@ -123,13 +123,14 @@ impl Client {
         let connecting = Self::connect_noting(options, &mut last_failure);
         let connected = tokio::time::timeout(Duration::from_millis(timeout_ms), connecting).await;
         connected.unwrap_or_else(|_| {
-            let reason = last_failure.unwrap_or_else(|| format!("none answered within {timeout_ms} ms"));
-            Err(Error::Unavailable { attempted: "connect", addresses, reason })
+            let reason = format!("none answered within {timeout_ms} ms");
+            let silence = Error::Unavailable { attempted: "connect", addresses, reason, has_failed_handshake: false };
+            Err(last_failure.unwrap_or(silence))
         })
     }
 
-    /// Keeps the reason of each failed try in `last_failure`, for a caller that stops waiting.
-    async fn connect_noting(mut options: Options, last_failure: &mut Option<String>) -> Result<Self, Error> {
+    /// Keeps the error of each failed try in `last_failure`, for a caller that stops waiting.
+    async fn connect_noting(mut options: Options, last_failure: &mut Option<Error>) -> Result<Self, Error> {
         if options.url().is_some() {
             // The nodes' own addresses may be out of reach. The CA is that of the URL, and the cluster's must not replace it.
             options.follow_leader = false;
@@ -254,7 +255,7 @@ impl Client {
     async fn first_connection(
         &self,
         rules: RetryRules,
-        last_failure: &mut Option<String>,
+        last_failure: &mut Option<Error>,
     ) -> Result<Arc<Connection>, Error> {
         let mut tries = Tries::new(rules, false);
         let since = Stopwatch::start();
@@ -266,10 +267,11 @@ impl Client {
             if let Some(error) = error.rejection() {
                 return Err(error);
             }
-            *last_failure = Some(error.to_string());
+            let unavailable = || error.unavailable("connect", &self.inner.options.addresses);
+            *last_failure = Some(unavailable());
             match tries.next(TryOutcome::<String>::NotSent, since.elapsed_ms(), rand::random()) {
                 Step::Retry { after_ms, .. } => tokio::time::sleep(Duration::from_millis(after_ms)).await,
-                _ => return Err(self.unavailable("connect", error.to_string())),
+                _ => return Err(unavailable()),
             }
         }
     }
@@ -280,7 +282,8 @@ impl Client {
     }
 
     fn unavailable(&self, attempted: &'static str, reason: String) -> Error {
-        Error::Unavailable { attempted, addresses: self.inner.options.addresses.join(", "), reason }
+        let addresses = self.inner.options.addresses.join(", ");
+        Error::Unavailable { attempted, addresses, reason, has_failed_handshake: false }
     }
 
     fn rules(&self) -> RetryRules {

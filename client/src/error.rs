@@ -4,11 +4,7 @@ use std::path::PathBuf;
 
 use quorla_api::{ErrorBody, ErrorCode, JobId, JobState, JobSummary, ReadJobError};
 
-use crate::profile::NONE_CHOSEN;
 use crate::token::ParseTokenError;
-
-/// Part of the reason of [`Error::Unavailable`] if some nodes are down, and the handshake with the others fails.
-pub(crate) const HANDSHAKE_FAILED: &str = "another node answers, but the handshake fails";
 
 /// The error of a call.
 #[derive(Debug, thiserror::Error)]
@@ -45,6 +41,8 @@ pub enum Error {
         addresses: String,
         /// What happened last.
         reason: String,
+        /// Some nodes are down, and the handshake with the others fails.
+        has_failed_handshake: bool,
     },
     /// The job has not ended within the time that the caller gave.
     #[error("wait for job {job}: it has not ended within {timeout_ms} ms")]
@@ -91,7 +89,7 @@ pub enum Error {
         state: JobState,
         /// What the function said, or why it did not run.
         reason: String,
-        /// Its type, code, details and innermost cause. `None` from nodes of release 0.2.0 and before.
+        /// Its type, code, details and innermost cause.
         #[source]
         failure: Option<Box<quorla_api::JobFailure>>,
     },
@@ -160,6 +158,8 @@ pub enum SetupError {
     NoProfile {
         /// What was looked for.
         reason: String,
+        /// There are profiles, but the user has chosen none of them.
+        none_is_chosen: bool,
     },
     /// `QUORLA_TOKEN` does not hold a valid token.
     #[error("read the token in QUORLA_TOKEN: {0}")]
@@ -173,6 +173,12 @@ pub enum SetupError {
     /// The socket can't be opened.
     #[error("open a UDP socket: {0}")]
     Socket(#[source] std::io::Error),
+}
+
+impl SetupError {
+    pub(crate) const fn no_profile(reason: String) -> Self {
+        Self::NoProfile { reason, none_is_chosen: false }
+    }
 }
 
 impl Error {
@@ -216,11 +222,6 @@ impl Error {
         Self::CallFailed { function, job: id, state, reason: reason.unwrap_or_default(), failure }
     }
 
-    /// Whether the node could not read the request, as an older one can't if it has new fields.
-    pub(crate) fn is_too_new(&self) -> bool {
-        matches!(self, Self::Refused(body) if body.code == ErrorCode::MalformedFrame)
-    }
-
     /// The next thing to try, if there is one.
     #[must_use]
     pub fn hint(&self) -> Option<String> {
@@ -243,7 +244,7 @@ impl Error {
                 return Some(format!("See its result: quorla job info {job}"));
             }
             Self::OutcomeUnknown { .. } => "Repeat it with the same idempotency key.",
-            Self::Unavailable { reason, .. } if reason.contains(HANDSHAKE_FAILED) => {
+            Self::Unavailable { has_failed_handshake: true, .. } => {
                 "If the reason names the token or a certificate, ask for a new token, and use it: quorla login TOKEN, or in \
                  QUORLA_TOKEN. Otherwise check the addresses, and try again."
             }
@@ -256,7 +257,7 @@ impl Error {
             Self::PrefixAmbiguous { .. } => "Give more characters of the id.",
             Self::ReadJob(_) => "See the fields: quorla job submit --help",
             Self::Files(error) => files_hint(error),
-            Self::Setup(SetupError::NoProfile { reason }) if reason.contains(NONE_CHOSEN) => {
+            Self::Setup(SetupError::NoProfile { none_is_chosen: true, .. }) => {
                 "Add --profile NAME, or choose one: quorla profile use NAME. Or start a cluster here: quorla dev"
             }
             Self::Setup(SetupError::NoProfile { .. }) => {

@@ -17,7 +17,6 @@ use tokio::task::JoinHandle;
 
 use crate::addresses::Addresses;
 use crate::connection::{ConnectError, Connection, Dialer};
-use crate::error::HANDSHAKE_FAILED;
 use crate::options::Options;
 use crate::retry::Route;
 use quorla_api::Hello;
@@ -261,12 +260,14 @@ fn worst(failures: Vec<ConnectError>) -> ConnectError {
     let mut rejected = None;
     for failure in failures {
         match failure {
-            ConnectError::Unreachable { .. } => unreachable.get_or_insert(failure),
+            ConnectError::Unreachable { .. } | ConnectError::PartlyRejected { .. } => {
+                unreachable.get_or_insert(failure)
+            }
             ConnectError::Rejected { .. } | ConnectError::Refused { .. } => rejected.get_or_insert(failure),
         };
     }
-    if let (Some(ConnectError::Unreachable { reason, .. }), Some(rejected)) = (&mut unreachable, &rejected) {
-        *reason = format!("{reason}; {HANDSHAKE_FAILED}: {rejected}");
+    if let (Some(unreachable), Some(rejected)) = (&unreachable, &rejected) {
+        return ConnectError::PartlyRejected { unreachable: unreachable.to_string(), rejected: rejected.to_string() };
     }
     unreachable.or(rejected).unwrap_or_else(|| ConnectError::Unreachable {
         address: "no address".to_owned(),

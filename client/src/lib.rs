@@ -9,7 +9,7 @@
 //! [`Client::upload`] sends a directory to the cluster. The [`Files`] that it returns is the directory of a job
 //! ([`JobRequest::files`]), or a value in the input or result of a function.
 //!
-//! Programs keep compiling with later releases. Structs that the cluster returns may get new fields, and enums new
+//! With a later release, structs that the cluster returns may get new fields, and enums new
 //! variants: match with `..` and `_`. [`JobState`] gets no new variants.
 //!
 //! ```no_run

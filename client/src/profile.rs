@@ -35,8 +35,6 @@ const JOB_TOKEN: &str = "QUORLA_JOB_TOKEN";
 const JOB_URL: &str = "QUORLA_JOB_URL";
 /// The reason in the error if no profile is found.
 const NO_DEV: &str = "no `quorla dev` runs here";
-/// The part of that reason which says that there are other profiles.
-pub(crate) const NONE_CHOSEN: &str = "you have chosen none of your profiles";
 
 /// The addresses of a cluster, and the credentials for it: a token or a client certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -163,7 +161,7 @@ impl Profile {
         let path = path_of(directory, name)?;
         let saved = bounded::read_file(&path, SETTINGS_BYTES_MAX).map_err(|source| match source.kind() {
             std::io::ErrorKind::NotFound => {
-                SetupError::NoProfile { reason: format!("there is no profile {name} at {}", path.display()) }
+                SetupError::no_profile(format!("there is no profile {name} at {}", path.display()))
             }
             _ => SetupError::Read { what: "a profile", path: path.clone(), source },
         })?;
@@ -178,9 +176,9 @@ impl Profile {
         }
         match profile.pid.filter(|pid| !runs(*pid)) {
             None => Ok(profile),
-            Some(pid) => Err(SetupError::NoProfile {
-                reason: format!("the process {pid}, which wrote the profile {name}, is gone"),
-            }),
+            Some(pid) => {
+                Err(SetupError::no_profile(format!("the process {pid}, which wrote the profile {name}, is gone")))
+            }
         }
     }
 
@@ -236,7 +234,7 @@ impl Profile {
                 Some(chosen) => read(&chosen),
                 None => Ok((name, dev)),
             },
-            Err(SetupError::NoProfile { reason }) => match read(chosen.as_deref().unwrap_or(DEFAULT_PROFILE)) {
+            Err(SetupError::NoProfile { reason, .. }) => match read(chosen.as_deref().unwrap_or(DEFAULT_PROFILE)) {
                 Err(SetupError::NoProfile { .. }) if chosen.is_none() => {
                     let mut others = Self::names(directory);
                     let is_left_over = others.iter().any(|name| name == DEV_PROFILE);
@@ -244,9 +242,9 @@ impl Profile {
                     let no_dev = if is_left_over { reason.as_str() } else { NO_DEV };
                     let reason = match others.is_empty() {
                         true => format!("{no_dev}, and you are not logged in to another cluster"),
-                        false => format!("{no_dev}, and {NONE_CHOSEN}: {}", others.join(", ")),
+                        false => format!("{no_dev}, and you have chosen none of your profiles: {}", others.join(", ")),
                     };
-                    Err(SetupError::NoProfile { reason })
+                    Err(SetupError::NoProfile { reason, none_is_chosen: !others.is_empty() })
                 }
                 other => other,
             },
@@ -261,7 +259,7 @@ pub(crate) fn variable(name: &str) -> Result<Option<String>, SetupError> {
     match std::env::var(name) {
         Ok(value) => Ok(Some(value).filter(|value| !value.is_empty())),
         Err(VarError::NotPresent) => Ok(None),
-        Err(VarError::NotUnicode(_)) => Err(SetupError::NoProfile { reason: format!("{name} is not UTF-8") }),
+        Err(VarError::NotUnicode(_)) => Err(SetupError::no_profile(format!("{name} is not UTF-8"))),
     }
 }
 
@@ -292,7 +290,7 @@ fn path_of(directory: &Path, name: &str) -> Result<PathBuf, SetupError> {
     let plain = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     if !plain {
         let reason = format!("{name:?} is not a profile name: use letters, digits, `-` and `_`");
-        return Err(SetupError::NoProfile { reason });
+        return Err(SetupError::no_profile(reason));
     }
     Ok(directory.join(format!("{name}.toml")))
 }

@@ -290,7 +290,7 @@ impl Steps {
     }
 
     /// As [`Steps::finish`], for a program that acts on the exit code: once a further step has followed its failure, the step
-    /// does not run again in a later attempt of this job. Until an upgrade from 0.3.0 is finished, it does.
+    /// does not run again in a later attempt of this job.
     ///
     /// # Errors
     /// [`Error::Refused`] as [`Steps::run`].
@@ -315,30 +315,17 @@ impl Steps {
     }
 
     /// Takes a step from those that were fetched, or sends one request for it.
-    async fn ask_once(&self, mut step: RunStep) -> Result<StepStatus, Error> {
+    async fn ask_once(&self, step: RunStep) -> Result<StepStatus, Error> {
         if let Some(end) = self.replay.take(&self.client, step.fingerprint.as_deref().unwrap_or_default()).await? {
             self.pass(end.job.id, true).await;
             return Ok(StepStatus::Ended(Box::new(end)));
         }
-        let mut answer = patiently(|| self.client.run_step(step.clone())).await;
-        // R60: nodes of 0.3.0 do not know this field.
-        if step.keeps_failure && answer.as_ref().is_err_and(Error::is_too_new) {
-            step.keeps_failure = false;
-            answer = patiently(|| self.client.run_step(step.clone())).await;
-        }
-        // R60: older nodes know no fingerprints, and do not say whether a step is new.
-        let is_old = answer.as_ref().is_err_and(Error::is_too_new);
-        if is_old {
-            step.fingerprint = None;
-            answer = patiently(|| self.client.run_step(step.clone())).await;
-        }
-        let StepRun { job, output, must_wait, replayed } = answer?;
+        let StepRun { job, output, must_wait, replayed } = patiently(|| self.client.run_step(step.clone())).await?;
         if replayed {
             self.replay.note_replayed();
         }
-        let is_new = !replayed && !is_old;
-        if is_new || !must_wait {
-            self.pass(job.id, !is_new).await;
+        if !replayed || !must_wait {
+            self.pass(job.id, replayed).await;
         }
         let id = job.id;
         let end = || StepStatus::Ended(Box::new(StepEnd { job, output: output.unwrap_or_default() }));

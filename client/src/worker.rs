@@ -242,10 +242,10 @@ impl Worker {
         let drain_ms = u64::try_from(drain_within.as_millis()).unwrap_or(u64::MAX);
         let plan = |name: String, slots: u32, offers: Vec<Offer>| {
             let is_offered = |it: &&FunctionDescription| offers.iter().any(|offer| offer.function == it.function());
-            let sources: Vec<FunctionDescription> = descriptions.iter().filter(is_offered).cloned().collect();
+            let sources = descriptions.iter().filter(is_offered);
             let opening = OpenWorker {
-                reads_files: false,
-                sources: Some(sources.iter().filter_map(|it| Some((it.name.clone(), it.source.clone()?))).collect()),
+                reads_files: true,
+                sources: Some(sources.filter_map(|it| Some((it.name.clone(), it.source.clone()?))).collect()),
                 worker: RequestId::from_u128(0),
                 name,
                 functions: offers.iter().map(|offer| offer.function.clone()).collect(),
@@ -255,7 +255,7 @@ impl Worker {
             let mut by_name = BTreeMap::<String, Vec<Offer>>::new();
             offers.into_iter().for_each(|offer| by_name.entry(offer.function.name.clone()).or_default().push(offer));
             let offers = by_name;
-            WorkerPlan { opening, sources, slots: usize::try_from(slots).unwrap_or(usize::MAX), offers, drain_ms }
+            WorkerPlan { opening, slots: usize::try_from(slots).unwrap_or(usize::MAX), offers, drain_ms }
         };
         let named = |offer: &Offer| format!("{name}.{}", offer.function.name);
         let apart = apart.into_iter().map(|(slots, offer)| plan(named(&offer), slots, vec![offer]));
@@ -283,7 +283,7 @@ async fn connect_and_describe(options: Options, descriptions: &[FunctionDescript
     loop {
         match home.describe_functions(descriptions).await {
             Err(error) if may_pass(&error) => tracing::warn!(%error, "the functions are not described yet"),
-            described => return described.map(|_| home),
+            described => return described.map(|()| home),
         }
         pauses.rest().await;
     }

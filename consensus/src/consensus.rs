@@ -182,8 +182,8 @@ impl Consensus {
 
     /// Refuses a command unless every node knows its version (R8). A node that does not would stop at that command.
     fn refuse_too_new(&self, command: &[u8]) -> Option<Refusal> {
-        // Every build knows the first version, so that nearly every command passes without a look at the ledger.
-        let version = *command.first().filter(|version| **version > 1)?;
+        // Every supported node knows the oldest version, so nearly every command passes without a look at the ledger.
+        let version = *command.first().filter(|version| **version > quorla_api::version::OLDEST_VERSION)?;
         let name = |ledger: &Ledger| ledger.node_without(version).map(|node| node.record().name.clone());
         self.inspect(name).map(|node| Refusal::CommandIsTooNew { node })
     }

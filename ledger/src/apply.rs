@@ -71,8 +71,8 @@ impl<R: Records> Transaction<'_, R> {
     /// with.
     pub(crate) fn run(&mut self, mut command: Command, version: u8) -> Reply {
         command.stamp_team();
-        // R31: until the first command of this version, nothing is written that an older program could not read.
-        let is_audited = version >= RECORDS_PEOPLE || self.knows(RECORDS_PEOPLE);
+        // R31: entries from before the audit log have no rows.
+        let is_audited = version >= RECORDS_PEOPLE || !self.replays_before(RECORDS_PEOPLE);
         let Policy { audit, sender, adds_work, .. } = command.policy();
         let decision = audit.filter(|_| is_audited).map(|describe| describe(&*self));
         let before = self.records_touched();

@@ -246,7 +246,7 @@ impl crate::hot::Hot {
         let can_end = |other: &&HotArray| {
             let can_start = || !self.queues.is_held(other.line.queue_name()) && self.could_start(&other.line.demand);
             let has_tasks = other.progress.counts.running > 0;
-            !self.knows(EQUAL_JOBS_COMPETE) || other.line == array.line || has_tasks || can_start()
+            self.replays_before(EQUAL_JOBS_COMPETE) || other.line == array.line || has_tasks || can_start()
         };
         let mut equal = others.filter(|other| other.progress.cache.as_deref().is_some_and(has_begun));
         equal.find(can_end).map(|other| other.record.id)

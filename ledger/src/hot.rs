@@ -139,9 +139,9 @@ pub(crate) enum HotStage {
 }
 
 impl Hot {
-    /// Whether the behaviour of this version is in effect.
-    pub(crate) const fn knows(&self, version: u8) -> bool {
-        self.command_version >= version
+    /// Whether entries from before this version are being applied again. See [`crate::version`].
+    pub(crate) const fn replays_before(&self, version: u8) -> bool {
+        self.command_version < version
     }
 
     /// Indexes a live job, which must not be indexed yet.

@@ -163,7 +163,7 @@ impl<'n> Candidate<'n> {
         let hot = self.hot;
         let Some(line) = hot.line_of(job).filter(|_| job != request.job) else { return false };
         let demand = &line.demand;
-        let is_current = hot.knows(SHARES_BY_RESOURCE);
+        let is_current = !hot.replays_before(SHARES_BY_RESOURCE);
         if !hot.fits_quota(demand) || is_current && self.has_spare_room(demand, request.demand) {
             return false;
         }

@@ -23,7 +23,6 @@ use crate::{
     },
     token::{Token, TokenRole},
     units::{Millis, to_u64},
-    version::WORKERS_FINISH,
 };
 
 impl NodeRecord {
@@ -84,14 +83,13 @@ impl Ledger {
     }
 
     /// At most `max` expired tokens that can be removed. One whose workers are still registered stays for a while, so that they can
-    /// report their calls. Older nodes would let its connections do anything meanwhile.
+    /// report their calls.
     #[must_use]
     pub fn tokens_to_expire(&self, now: Millis, max: usize) -> Vec<TokenId> {
         let tokens = self.trust().tokens();
         let is_finishing = |id: &TokenId| {
             let key = NodeKey(id.0);
-            self.command_version() >= WORKERS_FINISH
-                && tokens.find(*id).is_some_and(|token| token.may_finish(now))
+            tokens.find(*id).is_some_and(|token| token.may_finish(now))
                 && self.workers().any(|worker| worker.record().key.owner() == key.owner())
         };
         tokens.overdue(now, usize::MAX).into_iter().filter(|id| !is_finishing(id)).take(max).collect()

@@ -18,6 +18,7 @@ mod notices;
 mod open;
 mod partition;
 mod parts;
+mod raise;
 mod report;
 mod services;
 mod stop;

@@ -76,7 +76,7 @@ async fn a_cached_job_passes_an_equal_one_that_cant_start() {
     trial.stop().await;
 }
 
-/// A worker as the libraries of 0.3.0 make it: it describes its function, and registers without a hash.
+/// A worker without a library: it describes its function, and registers without a hash.
 #[tokio::test]
 async fn nothing_is_cached_from_an_older_worker_that_starts_together_with_other_code() {
     let trial = Trial::start(settings(1)).await;

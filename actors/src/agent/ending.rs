@@ -10,9 +10,8 @@ use quorla_ledger::{
     command::Command,
     ids::Fence,
     ledger::Ledger,
-    outcome::{AttemptEnd, Exit, Masked, Tails},
+    outcome::{AttemptEnd, Exit, Tails},
     units::Millis,
-    version::{FILES_ACCOUNTED, TELLS_OF_MASKING},
 };
 use ractor::{ActorRef, RpcReplyPort, rpc::CallResult};
 use tokio::time::{Instant, sleep, timeout};
@@ -20,7 +19,6 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{AgentMessage, AgentState, Draining};
 use crate::{
     holdings::{KillHow, Output},
-    kind::process::for_older_nodes,
     replica::{Leader, inspect},
 };
 
@@ -158,19 +156,10 @@ impl AgentState {
         &mut self,
         myself: &ActorRef<AgentMessage>,
         fence: Fence,
-        (mut end, mut tails): (AttemptEnd, Tails),
+        (end, tails): (AttemptEnd, Tails),
         now: Millis,
     ) -> Vec<Output> {
         self.executing.remove(&fence);
-        // R59: this must not be the first command of its version.
-        if end.masked != Masked::NOTHING
-            && inspect(&*self.arguments.replica, Ledger::command_version) < TELLS_OF_MASKING
-        {
-            end.masked = Masked::NOTHING;
-        }
-        if end.saved.is_some() && inspect(&*self.arguments.replica, Ledger::command_version) < FILES_ACCOUNTED {
-            for_older_nodes(&mut end, &mut tails);
-        }
         let is_given_back = self.arguments.host.is_some() && end.exit == Exit::GivenUp;
         if !is_given_back || !self.holdings.runs_undisturbed(fence) {
             return self.holdings.exited(fence, end, tails, now);

@@ -2,14 +2,11 @@
 
 use std::sync::Arc;
 
-use quorla_api::CountedResources;
 use quorla_ledger::{
     codec::encode_command,
     command::{Command, RegisterNode},
     ids::BootId,
     reply::{Refusal, Reply},
-    units::Millis,
-    version::COUNTED_RESOURCES,
 };
 use ractor::ActorRef;
 
@@ -19,9 +16,6 @@ use crate::{
     replica::{Unanswered, inspect},
 };
 
-/// Between two tries to register counted resources.
-const COUNTED_PAUSE: Millis = Millis(5_000);
-
 impl AgentState {
     /// Asks for an epoch. Does nothing while attempts of a previous Agent are still being killed; it is called again
     /// later.
@@ -29,13 +23,7 @@ impl AgentState {
         if self.arguments.kind.running() > 0 {
             return;
         }
-        let mut registration = self.registration(boot);
-        match self.may_register_counted() {
-            // If that gets no answer, the next try does without them.
-            true => self.counted_again_at = self.arguments.replica.boot_time().after(COUNTED_PAUSE),
-            false => registration.capacity.counted_resources = CountedResources::default(),
-        }
-        let command = encode_command(&Command::RegisterNode(registration));
+        let command = encode_command(&Command::RegisterNode(self.registration(boot)));
         let agent = myself.clone();
         let replica = Arc::clone(&self.arguments.replica);
         self.tasks.spawn(async move {
@@ -66,40 +54,6 @@ impl AgentState {
         }
     }
 
-    /// Whether counted resources can be registered. Release 0.1.0 can't read a ledger that has them. So configured ones are
-    /// registered when all nodes know them, and detected GPUs only after the first command that 0.1.0 does not know.
-    fn may_register_counted(&self) -> bool {
-        let AgentSettings { counted_are_configured, .. } = self.arguments.settings;
-        let now = self.arguments.replica.boot_time();
-        inspect(&*self.arguments.replica, |ledger| {
-            let all_know = counted_are_configured && ledger.node_without(COUNTED_RESOURCES).is_none();
-            ledger.command_version() >= COUNTED_RESOURCES || all_know && now >= self.counted_again_at
-        })
-    }
-
-    /// Registers the counted resources if that had to wait when the epoch began.
-    pub(super) fn complete_registration(&mut self) {
-        let settings = &self.arguments.settings;
-        let Some((_, epoch)) = self.holdings.tenure() else { return };
-        let now = self.arguments.replica.boot_time();
-        let replica = Arc::clone(&self.arguments.replica);
-        if settings.capacity.counted_resources.is_empty() || now < self.counted_again_at {
-            return;
-        }
-        let lacking = inspect(&*replica, |ledger| {
-            let record = ledger.node_by_key(&settings.key)?.record().clone();
-            (record.epoch == epoch && record.capacity.counted_resources.is_empty()).then_some(record.boot)
-        });
-        let Some(boot) = lacking.filter(|_| self.may_register_counted()) else { return };
-        self.counted_again_at = now.after(COUNTED_PAUSE);
-        let command = encode_command(&Command::RegisterNode(self.registration(boot)));
-        self.tasks.spawn(async move {
-            if let Ok(Reply::NodeRegistered { .. }) = replica.propose(command).await {
-                tracing::info!("the counted resources of this node are registered");
-            }
-        });
-    }
-
     pub(super) fn registered(&mut self, boot: BootId, answer: Result<Reply, Unanswered>) -> Vec<Output> {
         let name = &self.arguments.settings.name;
         match answer {
@@ -121,8 +75,6 @@ impl AgentState {
                 let now = self.arguments.replica.boot_time();
                 self.holdings.registration_is_stale(boot, self.latest_boot().unwrap_or(boot), now)
             }
-            // Another node has to be upgraded first, which this one could not see.
-            Ok(Reply::Refused(Refusal::CommandIsTooNew { .. })) => Vec::new(),
             Ok(Reply::Refused(Refusal::NodeNameIsTaken)) => {
                 tracing::error!(%name, "another node has this node's name");
                 Vec::new()

@@ -20,8 +20,6 @@ pub struct AgentSettings {
     pub name: String,
     /// The resources that it offers.
     pub capacity: Resources,
-    /// Whether its counted resources were configured, and not only found on the machine.
-    pub counted_are_configured: bool,
     /// The labels that constraints match.
     pub labels: BTreeMap<String, String>,
     /// For a node of a pool: the token that its certificate names (R89).

@@ -34,7 +34,6 @@ use crate::{
 };
 
 use end::{ended, not_started};
-pub(crate) use files::for_older_nodes;
 pub use files::{AttemptFiles, LaidOut, NoFiles, SavedPaths, SavedWorkspace, Saver, take_not_saved};
 pub use gpus::Gpus;
 pub use images::{AttemptImages, UnpackedImage};

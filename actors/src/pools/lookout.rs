@@ -15,7 +15,6 @@ use quorla_ledger::{
     limits::EVENT_BYTES_MAX,
     pool::{Pool, PoolCommand, ResourceNeed, Shortage},
     units::Millis,
-    version::POOLS,
 };
 use serde_json::{Value, json};
 
@@ -83,10 +82,6 @@ impl Lookout {
 
     /// Looks at the ledger. `started_on` are the nodes that were sent an attempt since the last look; it may be over by now.
     pub fn look(&mut self, ledger: &Ledger, moment: Moment, started_on: &BTreeSet<NodeId>) -> Findings {
-        // R59: an event must not be the first command of its version.
-        if ledger.command_version() < POOLS {
-            return Findings::default();
-        }
         let mut pools: BTreeMap<String, PoolLoad> =
             ledger.pools(moment.now).map(|pool| (pool.name.clone(), PoolLoad::default())).collect();
         for record in ledger.nodes().map(|node| node.record()).filter(|record| record.is_in_service()) {

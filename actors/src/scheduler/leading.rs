@@ -313,11 +313,8 @@ impl Leading {
             let job = |(_, dispatched): &(_, Dispatched)| {
                 let record = Arc::clone(ledger.running(dispatched.started()?)?);
                 let is_rated = ledger.queue_rate(record.team(), &record.queue).is_some();
-                // R59: older nodes can't read a trace, and older commands store none.
-                let sampler = sampler.filter(|_| ledger.command_version() >= quorla_ledger::version::TRACES);
                 let version = ledger.version_to_run(&record);
-                let has_large_values = ledger.command_version() >= quorla_ledger::version::LARGE_VALUES;
-                Some(orders::RunningJob { record, is_rated, sampler, version, has_large_values })
+                Some(orders::RunningJob { record, is_rated, sampler, version })
             };
             due.iter().map(job).collect::<Vec<_>>()
         });

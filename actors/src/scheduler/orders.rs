@@ -36,8 +36,6 @@ pub(super) struct RunningJob {
     pub(super) sampler: Option<Sampler>,
     /// Set if its worker offers several versions of its function.
     pub(super) version: Option<String>,
-    /// Whether the ledger takes large results and states. R59: only then can all nodes read the limits.
-    pub(super) has_large_values: bool,
 }
 
 /// The message for an agent. `None` if the attempt has ended meanwhile. `job` is the currently running job.
@@ -51,7 +49,7 @@ pub(super) fn message(dispatched: Dispatched, job: Option<RunningJob>, records: 
 
 fn start(
     order: Order,
-    RunningJob { record: job, is_rated, sampler, version, has_large_values }: RunningJob,
+    RunningJob { record: job, is_rated, sampler, version }: RunningJob,
     records: &dyn Records,
 ) -> Option<Start> {
     let spec = match order.job.is_plain() {
@@ -66,11 +64,10 @@ fn start(
     let whole = job.job_deadline();
     let deadline: Option<Millis> = [attempt, whole].into_iter().flatten().min();
     let of_origin = spec.origin.as_ref().map(|origin| variables(order.job, origin));
-    // R59: only an origin of version 3 has any of these, and only nodes of that version can read the field.
     let has_details =
         |origin: &&Origin| !origin.params.is_empty() || !origin.failed_steps.is_empty() || origin.timezone.is_some();
     let origin = spec.origin.as_deref().filter(has_details).filter(|_| job.demand.calls_function());
-    let value_limits = (has_large_values && job.demand.calls_function()).then(|| value_limits(&job, &spec));
+    let value_limits = job.demand.calls_function().then(|| value_limits(&job, &spec));
     let mut work = Work { origin: origin.cloned().map(Box::new), value_limits, ..Work::from(spec) };
     work.program.env.extend(of_origin.into_iter().flatten());
     // A job that repeats a task has its index among its variables, where no client can put one.
@@ -105,7 +102,7 @@ fn value_limits(job: &JobRecord, spec: &JobSpec) -> ValueLimits {
     ValueLimits::new(VALUE_BYTES_MAX, if shares_budget { RESULT_BYTES_MAX } else { VALUE_BYTES_MAX })
 }
 
-/// Whether a call has steps to fetch. R59: only lists of version 3 have notes, and only nodes of that version can read the flag.
+/// Whether a call has steps to fetch.
 fn has_steps(job: &JobRecord, records: &dyn Records) -> bool {
     let list = job.extras.as_ref().and_then(|extras| extras.list).filter(|_| job.demand.calls_function());
     let list = list.and_then(|list| codec::decode::<Stored<StepList>>(&records.read(&tables::step_list(list))?));

@@ -146,7 +146,6 @@ impl World {
             key,
             name: format!("node-{number}"),
             capacity: Resources { cpu: MilliCpu(1_000), memory: Bytes(1_000), slots: 1, ..Resources::default() },
-            counted_are_configured: false,
             labels: BTreeMap::new(),
             command_version: COMMAND_VERSION,
             lease: self.lease,

@@ -169,7 +169,7 @@ impl Definition {
 }
 
 fn check_trigger(trigger: &Trigger) -> DefinitionCheckResult {
-    let known: Vec<&str> = ClusterEvent::KNOWN.iter().copied().map(ClusterEvent::as_str).collect();
+    let known: Vec<&str> = ClusterEvent::ALL.iter().copied().map(ClusterEvent::as_str).collect();
     match trigger {
         Trigger::Schedule(_) => Ok(()),
         Trigger::Hook(hook) => check_secret_name(&hook.secret).map_err(at(Some("on"))),

@@ -145,9 +145,6 @@ impl Trigger {
 }
 
 impl HookScheme {
-    /// The schemes of release 0.2.0.
-    pub const ALL: [Self; 5] = [Self::Github, Self::Gitlab, Self::Stripe, Self::Slack, Self::Plain];
-
     /// Its name, as in JSON.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
@@ -164,11 +161,8 @@ impl HookScheme {
 }
 
 impl ClusterEvent {
-    /// Those of release 0.2.0. [`Self::KNOWN`] has all.
-    pub const ALL: [Self; 2] = [Self::JobFailed, Self::NodeLost];
-
     /// All of them.
-    pub const KNOWN: &[Self] = &[
+    pub const ALL: &[Self] = &[
         Self::JobFailed,
         Self::NodeLost,
         Self::ScheduleSkipped,

@@ -116,23 +116,3 @@ impl JobRequest {
         }
     }
 }
-
-impl Request {
-    /// Clears `explicit` in all its jobs, for a cluster in which functions can't have defaults yet. The field would mean
-    /// nothing there, and older nodes would refuse it.
-    pub fn drop_explicit(&mut self) {
-        let clear = |job: &mut JobRequest| job.explicit.clear();
-        match self {
-            Self::Submit(submit) | Self::Run(submit) => clear(&mut submit.job),
-            Self::SubmitMany(submits) => submits.iter_mut().for_each(|submit| clear(&mut submit.job)),
-            Self::SubmitArray(array) => clear(&mut array.job),
-            Self::SubmitGraph(graph) => graph.jobs.iter_mut().for_each(|one| clear(&mut one.job)),
-            Self::Step(StepRequest::Run(step)) => clear(&mut step.job),
-            Self::Definition(DefinitionRequest::Apply(apply)) => {
-                clear(&mut apply.definition.job);
-                apply.definition.steps.iter_mut().for_each(|step| clear(&mut step.job));
-            }
-            _ => {}
-        }
-    }
-}

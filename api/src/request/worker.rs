@@ -154,7 +154,7 @@ pub struct CallOutput {
     pub bytes_omitted: u64,
 }
 
-/// A request of a worker. The first release had a variant of [`crate::Request`] for each.
+/// A request of a worker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WorkerRequest {
     /// Records what calls write while they run.

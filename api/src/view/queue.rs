@@ -1,7 +1,7 @@
 //! Queues as a server sees them: how many jobs wait and run in each, and whether it is paused.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct as _};
 
 use crate::queue::QueueLimits;
 
@@ -20,7 +20,7 @@ pub struct PauseView {
 }
 
 /// A queue that has jobs that have not ended, or is paused. Tasks of arrays count as jobs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct QueueView {
     /// Its name.
     pub name: String,
@@ -30,7 +30,10 @@ pub struct QueueView {
     pub waiting: u64,
     /// Jobs that are paused themselves, or by their array.
     pub held: u64,
-    /// The former name of `delayed`.
+    /// A copy of `delayed` that only the binary protocol has, because a field can't leave its bytes.
+    #[doc(hidden)]
+    #[schemars(skip)]
+    #[serde(default)]
     pub pausing: u64,
     /// Jobs that run.
     pub running: u64,
@@ -90,6 +93,32 @@ impl QueueView {
             retention_ms: None,
             tripped: None,
         }
+    }
+}
+
+/// Written by hand, because a derive can't leave a field out of JSON alone.
+impl Serialize for QueueView {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let is_binary = !serializer.is_human_readable();
+        let mut fields = serializer.serialize_struct("QueueView", 14 + usize::from(is_binary))?;
+        fields.serialize_field("name", &self.name)?;
+        fields.serialize_field("paused", &self.paused)?;
+        fields.serialize_field("waiting", &self.waiting)?;
+        fields.serialize_field("held", &self.held)?;
+        if is_binary {
+            fields.serialize_field("pausing", &self.pausing)?;
+        }
+        fields.serialize_field("running", &self.running)?;
+        fields.serialize_field("stopping", &self.stopping)?;
+        fields.serialize_field("oldest_waiting_ms", &self.oldest_waiting_ms)?;
+        fields.serialize_field("oldest_unsought", &self.oldest_unsought)?;
+        fields.serialize_field("flow", &self.flow)?;
+        fields.serialize_field("delayed", &self.delayed)?;
+        fields.serialize_field("limits", &self.limits)?;
+        fields.serialize_field("fair_by", &self.fair_by)?;
+        fields.serialize_field("retention_ms", &self.retention_ms)?;
+        fields.serialize_field("tripped", &self.tripped)?;
+        fields.end()
     }
 }
 

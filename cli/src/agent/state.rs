@@ -47,7 +47,7 @@ pub(crate) struct Rollback {
 
 pub(super) async fn show(state: State, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let client = session.connect().await?.client;
-    let view = client.agent_state(state.named.key(&client).await?, state.number).await?;
+    let view = client.agent_state(state.named.key(), state.number).await?;
     match view.state {
         // The state is JSON already, and is printed as it was written.
         Some(state) if output.is_structured() && !output.is_json() => {
@@ -66,6 +66,6 @@ pub(super) async fn rollback(rollback: Rollback, session: &Session, output: &Out
 
 pub(super) async fn change(which: Reset, to: Option<u64>, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let client = session.connect().await?.client;
-    let view = client.change_agent_state(which.named.key(&client).await?, to, which.idempotency_key).await?;
+    let view = client.change_agent_state(which.named.key(), to, which.idempotency_key).await?;
     printed(output, &document(&view, client.server_ms()), Exit::OK)
 }

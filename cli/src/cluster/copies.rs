@@ -1,16 +1,6 @@
 //! R110: which voters are not complete yet, because they lack file sets. A vote alone does not make it safe to stop another one.
 
-use quorla_client::{Client, ClusterStatus, StoreStatus};
-
-use crate::fault::Fault;
-
-/// The copies of file sets; `None` if the cluster can have none yet.
-pub(super) async fn read(client: &Client, status: &ClusterStatus) -> Result<Option<StoreStatus>, Fault> {
-    if status.needs.command_version < quorla_client::version::FILES {
-        return Ok(None);
-    }
-    Ok(Some(client.files_status().await?))
-}
+use quorla_client::StoreStatus;
 
 /// One sentence for each voter that must still get sets. A voter that gives no answer has one if `must_answer` says so.
 pub(super) fn incomplete(files: &StoreStatus, must_answer: impl Fn(&str) -> bool) -> Vec<String> {

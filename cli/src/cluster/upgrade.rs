@@ -2,12 +2,14 @@
 
 mod ends;
 mod finish;
+mod libraries;
 mod plan;
 
 use clap::Subcommand;
-use quorla_client::{Client, MemberView, MembersView, NodeState, NodeView};
+use quorla_client::MembersView;
+use quorla_client::version::OLDEST_RELEASE;
 
-use super::{copies, is_working_voter, known, node_votes};
+use super::{copies, is_working_voter, known};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, json};
@@ -44,24 +46,26 @@ pub(super) async fn run(command: &UpgradeCommand, session: &Session, output: &Ou
 
 async fn check(session: &Session, output: &Output) -> Result<Exit, Fault> {
     let client = session.connect().await?.client;
-    let mut status = client.status().await?;
+    let status = client.status().await?;
     // Only a leader knows which nodes vote and how far they lag behind.
     let members = match status.leader {
         Some(_) => client.members().await?,
         None => MembersView { voters_wanted: 0, members: Vec::new(), is_changing: false },
     };
-    mark_stopping_voters(&client, &members.members, &mut status.nodes).await;
     let mut plan = Plan::of(&status, &members, &Build::own());
-    if status.leader.is_some()
-        && let Some(files) = copies::read(&client, &status).await?
-    {
+    if status.leader.is_some() {
+        let files = client.files_status().await?;
         // The plan knows of the voters that are down.
         let works = |node: &str| members.members.iter().any(|member| member.node == node && is_working_voter(member));
         plan.against.extend(copies::incomplete(&files, works));
         plan.next.take_if(|_| !plan.against.is_empty());
     }
+    // A restart with the same program refuses no further library.
+    let libraries = if plan.next.is_some() { libraries::too_old(&client).await? } else { Vec::new() };
+    plan.next.take_if(|_| !libraries.is_empty());
+    plan.against.extend_from_slice(&libraries);
     if let Some(next) = &plan.next {
-        plan.ends = ends::on_node(&client, next, &status).await?;
+        plan.ends = ends::on_node(&client, next).await?;
     }
     show(&plan, output)?;
     if plan.against.is_empty() {
@@ -72,16 +76,13 @@ async fn check(session: &Session, output: &Output) -> Result<Exit, Fault> {
         "restart_is_not_safe",
         format!("a restart is not safe now: {}", plan.against.join("; ")),
     );
-    Err(fault.hint("Wait, or look for the cause: quorla doctor"))
-}
-
-/// Version 0.1.0 reports a shutdown only in the details of a node, not in lists.
-async fn mark_stopping_voters(client: &Client, members: &[MemberView], nodes: &mut [NodeView]) {
-    let marks = nodes.iter_mut().filter(|node| node_votes(members, &node.name)).map(|node| async move {
-        let is_stopping = client.node(&node.name).await.is_ok_and(|detail| detail.state == NodeState::Stopping);
-        node.stopping |= is_stopping;
-    });
-    futures::future::join_all(marks).await;
+    Err(match libraries.is_empty() {
+        true => fault.hint("Wait, or look for the cause: quorla doctor"),
+        false => fault.hint(format!(
+            "This program refuses libraries before {OLDEST_RELEASE}. Apply the service with a newer one, and let the jobs \
+             of its old versions end, or move them: quorla service move --help"
+        )),
+    })
 }
 
 /// Prints one JSON document, or a table of the nodes and then the result.

@@ -101,10 +101,10 @@ async fn wait_for_voters(client: &Client, wanted: u8, output: &Output) -> Result
             view = client.members().await?;
         }
         if is_complete(&view, wanted)? {
-            let files = copies::read(client, &client.status().await?).await?;
-            let incomplete = files.as_ref().map(|files| copies::incomplete(files, |_| true)).unwrap_or_default();
+            let files = client.files_status().await?;
+            let incomplete = copies::incomplete(&files, |_| true);
             if incomplete.is_empty() {
-                if let Some(lost @ 1..) = files.and_then(|files| files.sets_lost) {
+                if let Some(lost @ 1..) = files.sets_lost {
                     output.say(format!("warning: no running node has an intact copy of {lost} of the file sets"));
                 }
                 return Ok(view);

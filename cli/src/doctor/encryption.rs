@@ -32,11 +32,7 @@ pub(super) fn findings(status: &ClusterStatus) -> Vec<Finding> {
     if !found.is_empty() {
         return found;
     }
-    let is_upgraded = |node: &NodeView| node.command_version.is_none_or(|known| known <= status.needs.command_version);
-    vec![match used.is_some() || status.nodes.iter().all(is_upgraded) {
-        true => Finding::warning(CHECK, format!("is about to use the key {new}"), "wait a few seconds"),
-        false => Finding::warning(CHECK, "is off until the upgrade is finished", "quorla cluster upgrade finish"),
-    }]
+    vec![Finding::warning(CHECK, format!("is about to use the key {new}"), "wait a few seconds")]
 }
 
 fn wanted_key(node: &NodeView) -> Option<&str> {
@@ -106,7 +102,6 @@ mod tests {
         for (used, version, nodes, expected) in [
             (None, 4, [Value::Null, Value::Null], ""),
             (None, 4, [off(), Value::Null], "is off until all nodes have the key a; n2 does not"),
-            (None, 3, [off(), off()], "is off until the upgrade is finished"),
             (None, 4, [off(), off()], "is about to use the key a"),
             (Some("a"), 4, [done(), off()], "n2 has not said whether it has plain data"),
             (Some("a"), 4, [done(), Value::Null], "n2 has not said whether it has plain data"),

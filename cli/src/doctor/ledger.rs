@@ -5,7 +5,7 @@ use quorla_client::{Client, ClusterStatus};
 
 use super::finding::Finding;
 
-/// An older version refuses some requests.
+/// A check is left out if the caller's role may not make its request.
 pub(super) async fn findings(client: &Client, status: &ClusterStatus) -> Vec<Finding> {
     let mut found = super::zones::of_services(client, status).await;
     if let Ok(files) = client.files_status().await {

@@ -14,8 +14,6 @@ use crate::session::Connected;
 
 /// The pause between two lines of progress.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
-/// The first version of the protocol with this request.
-const SINCE_VERSION: u16 = 4;
 
 /// What is to be done to the jobs that match.
 pub(super) struct Bulk {
@@ -42,10 +40,6 @@ impl Bulk {
         if selection.is_empty() {
             return Err(Fault::usage(format!("{attempt}: the filter would match every job"))
                 .hint("To mean all jobs, name their states with --state."));
-        }
-        if client.welcome().await?.version < SINCE_VERSION {
-            return Err(Fault::usage(format!("{attempt}: filters need nodes of version 0.4 or later"))
-                .hint("Pass the ids that `quorla job list -o id` prints."));
         }
         let planned = dry_run.then(|| format!("would be {done}"));
         let sentence = |jobs: usize| match (jobs, &planned) {

@@ -333,7 +333,12 @@ mod tests {
     #[tokio::test]
     async fn an_outage_is_waited_through_and_a_refusal_is_not() {
         let job = JobId::from_parts(1, 1);
-        let outage = || Error::Unavailable { attempted: "wait", addresses: String::new(), reason: String::new() };
+        let outage = || Error::Unavailable {
+            attempted: "wait",
+            addresses: String::new(),
+            reason: String::new(),
+            has_failed_handshake: false,
+        };
         let quorum = || Error::NotNow(Box::new(ErrorBody::new(ErrorCode::NoQuorum, "no majority")));
         let answers = std::cell::RefCell::new(vec![Ok(7), Err(quorum()), Err(outage())]);
         let ask = async || answers.borrow_mut().pop().unwrap();

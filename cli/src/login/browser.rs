@@ -101,11 +101,7 @@ async fn post<T: DeserializeOwned>(cluster: &ClusterUrl, path: &str, form: Strin
     let request = cluster.request(Method::POST, path).header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
     let response = request.body(form).timeout(ANSWER_MAX).send().await.map_err(|error| failed(error.into()))?;
     if response.headers().get(header::CONTENT_TYPE).is_none_or(|kind| kind != "application/json") {
-        let is_older = response.headers().get(header::LOCATION).is_some_and(|to| to == "/console/login");
-        return Err(match is_older {
-            true => Fault::usage("log in: the cluster runs a version before 0.4").hint("Log in with a token."),
-            false => failed(OpenError::of_response(response).await),
-        });
+        return Err(failed(OpenError::of_response(response).await));
     }
     let is_done = response.status().is_success();
     let body = response.bytes().await.map_err(|error| failed(error.into()))?;

@@ -89,7 +89,7 @@ pub(crate) fn rows(queues: &[QueueView], now_ms: u64) -> Table {
             super::pause::state(queue).to_owned(),
             queue.waiting.to_string(),
             queue.held.to_string(),
-            queue.pausing.to_string(),
+            queue.delayed.to_string(),
             queue.running.to_string(),
             queue.stopping.to_string(),
             oldest(queue, now_ms),

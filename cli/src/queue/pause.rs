@@ -116,7 +116,7 @@ pub(super) const fn counters(queue: &QueueView) -> [(&'static str, u64); 5] {
     [
         ("waiting", queue.waiting),
         ("held", queue.held),
-        ("delayed", queue.pausing),
+        ("delayed", queue.delayed),
         ("running", queue.running),
         ("stopping", queue.stopping),
     ]

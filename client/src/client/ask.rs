@@ -11,7 +11,7 @@ use quorla_api::{ErrorBody, ErrorCode, JobId, PROTOCOL_VERSION, Reply, Request, 
 
 use super::{Client, words};
 use crate::clock::Stopwatch;
-use crate::connection::{Connection, ExchangeError, Lane};
+use crate::connection::{ConnectError, Connection, ExchangeError, Lane};
 use crate::error::Error;
 use crate::retry::{GiveUp, Route, Step, Tries, TryOutcome};
 use crate::stall::{STALLS_AFTER, Stall};
@@ -31,12 +31,9 @@ struct EncodedRequest {
 /// The result of one try.
 enum TryResult {
     Answered(Response),
-    /// `rejected` is the error to give up with if the server does not accept this client at all.
-    NotAnswered {
-        outcome: TryOutcome<String>,
-        reason: String,
-        rejected: Option<Error>,
-    },
+    /// No server was reached, so the request was not sent.
+    NotConnected(ConnectError),
+    NotAnswered(ExchangeError),
 }
 
 impl Client {
@@ -65,11 +62,7 @@ impl Client {
         let archived = self.reads_archive.then(|| request.to_archive()).flatten();
         let request = archived.as_ref().unwrap_or(request);
         let mut changed = None;
-        if request.is_mutating() && self.is_before_descriptions() {
-            let for_older = changed.insert(request.clone());
-            for_older.drop_explicit();
-            for_older.drop_traceparent();
-        } else if let Some(parent) = self.traceparent.filter(|_| request.takes_traceparent()) {
+        if let Some(parent) = self.traceparent.filter(|_| request.takes_traceparent()) {
             changed.insert(request.clone()).set_traceparent(parent);
         }
         let body = encode_body(changed.as_ref().unwrap_or(request)).map_err(|error| {
@@ -119,11 +112,20 @@ impl Client {
         loop {
             let left = Self::left(tries, since.elapsed());
             let tried = self.try_once(call, &mut last, route, left).await;
+            let mut unreached = None;
             let (outcome, reason) = match tried {
                 TryResult::Answered(Response { outcome: Ok(reply), .. }) => return Ok(reply),
                 TryResult::Answered(Response { outcome: Err(body), .. }) => (self.outcome_of(&body), Ok(body)),
-                TryResult::NotAnswered { rejected: Some(error), .. } if !tries.was_unknown() => return Err(error),
-                TryResult::NotAnswered { outcome, reason, .. } => (outcome, Err(reason)),
+                TryResult::NotConnected(error) => match error.rejection().filter(|_| !tries.was_unknown()) {
+                    Some(rejection) => return Err(rejection),
+                    None => (TryOutcome::NotSent, Err(unreached.insert(error).to_string())),
+                },
+                TryResult::NotAnswered(error @ ExchangeError::NotSent { .. }) => {
+                    (TryOutcome::NotSent, Err(error.to_string()))
+                }
+                TryResult::NotAnswered(error @ (ExchangeError::Lost { .. } | ExchangeError::TimedOut { .. })) => {
+                    (TryOutcome::Unknown, Err(error.to_string()))
+                }
             };
             match tries.next(outcome, since.elapsed_ms(), rand::random()) {
                 Step::Retry { after_ms, to } => {
@@ -133,7 +135,12 @@ impl Client {
                     tokio::time::sleep(Duration::from_millis(after_ms)).await;
                     route = to;
                 }
-                Step::GiveUp(kind) => return Err(self.give_up(kind, call, reason)),
+                Step::GiveUp(kind) => {
+                    return Err(match unreached.filter(|_| !matches!(kind, GiveUp::Unknown)) {
+                        Some(error) => error.unavailable(call.attempted, &self.inner.options.addresses),
+                        None => self.give_up(kind, call, reason),
+                    });
+                }
                 Step::Finish => unreachable!("a try that is done returned its reply"),
             }
         }
@@ -148,11 +155,7 @@ impl Client {
     ) -> TryResult {
         let connection = match self.inner.keeper.connection(last.clone(), route).await {
             Ok(connection) => connection,
-            Err(error) => {
-                let reason = error.to_string();
-                let rejected = error.rejection();
-                return TryResult::NotAnswered { outcome: TryOutcome::NotSent, reason, rejected };
-            }
+            Err(error) => return TryResult::NotConnected(error),
         };
         let timeout = match self.inner.options.cuts_last_try && matches!(call.lane, Lane::Prompt) {
             true => call.timeout.min(left),
@@ -165,13 +168,7 @@ impl Client {
                 self.inner.applied_index.fetch_max(response.applied_index, Ordering::Relaxed);
                 TryResult::Answered(response)
             }
-            Err(error) => {
-                let outcome = match error {
-                    ExchangeError::NotSent { .. } => TryOutcome::NotSent,
-                    ExchangeError::Lost { .. } | ExchangeError::TimedOut { .. } => TryOutcome::Unknown,
-                };
-                TryResult::NotAnswered { outcome, reason: error.to_string(), rejected: None }
-            }
+            Err(error) => TryResult::NotAnswered(error),
         }
     }
 

@@ -18,11 +18,10 @@ impl Client {
         }
     }
 
-    /// Makes the cluster write the audit log, if it does not yet. Its nodes can't go back to the first release afterwards.
+    /// Adds the row `audit.start` to a log that has no row yet. The cluster always writes its audit log.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `denied` if the caller is not an administrator, and with `version_unsupported` while a
-    /// node runs that release.
+    /// [`Error::Refused`] with `denied` if the caller is not an administrator.
     pub async fn start_audit(&self) -> Result<(), Error> {
         let request = Request::Audit(AuditRequest::Start);
         match self.ask(&request, None).await? {

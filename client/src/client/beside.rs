@@ -18,11 +18,10 @@ impl Client {
         let mut options = Options { addresses, rules, follow_leader: false, on_stall: None, ..given };
         let identity = Arc::clone(&self.inner.identity);
         let keeper = Keeper::start(Dialer::new(Arc::clone(&identity), options.hello())?, &options);
-        let found = keeper.connection(None, Route::Same).await.map_err(|error| {
-            let addresses = options.addresses.join(", ");
-            let unreached = || Error::Unavailable { attempted: "connect", addresses, reason: error.to_string() };
-            error.rejection().unwrap_or_else(unreached)
-        })?;
+        let found = keeper
+            .connection(None, Route::Same)
+            .await
+            .map_err(|error| error.rejection().unwrap_or_else(|| error.unavailable("connect", &options.addresses)))?;
         let address = found.address.clone();
         keeper.addresses().settle(&address);
         options.addresses = vec![address.clone()];

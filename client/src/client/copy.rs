@@ -16,18 +16,11 @@ impl Client {
         copy.map(|copy| *copy)
     }
 
-    /// Keeps all file sets from expiring for two minutes. Returns whether the cluster has ever had one.
+    /// Keeps all file sets from expiring for two minutes, for the backup that has drawn this number. Without `holds`, it ends
+    /// that backup's hold. Returns whether the cluster has ever had a set.
     ///
     /// # Errors
     /// [`Error::Refused`] unless this client is an administrator.
-    pub async fn hold_files(&self) -> Result<bool, Error> {
-        if self.knows_files().await? { files_for!(self, FilesRequest::Hold, FilesReply::Held) } else { Ok(false) }
-    }
-
-    /// The same for the backup that has drawn this number. Without `holds`, it ends that backup's hold.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] unless this client is an administrator, and the cluster uses the formats of 0.4.0.
     pub async fn hold_files_for(&self, backup: u64, holds: bool) -> Result<bool, Error> {
         files_for!(self, FilesRequest::HoldForBackup { backup, holds }, FilesReply::Held)
     }

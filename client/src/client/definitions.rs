@@ -179,7 +179,7 @@ impl Client {
     pub async fn start_run_with(&self, name: &str, terms: StartTerms) -> Result<Submitted, Error> {
         let StartTerms { mut input, params, due, no_cache, idempotency_key } = terms;
         let mut large_input = None;
-        if input.as_ref().is_some_and(|input| input.len() > STDIN_BYTES_MAX) && self.knows_files().await? {
+        if input.as_ref().is_some_and(|input| input.len() > STDIN_BYTES_MAX) {
             let bytes = input.take().unwrap_or_default().into_bytes();
             large_input = Some(Box::pin(self.upload_bytes(LARGE_INPUT_PATH, bytes)).await?.digest);
         }
@@ -197,7 +197,6 @@ impl Client {
     pub async fn retry_with(&self, of: JobId, terms: RetryTerms) -> Result<Submitted, Error> {
         let RetryTerms { from, input, idempotency_key } = terms;
         if from.is_none() && input.is_none() {
-            // This request also works with older nodes.
             return self.retry(of, idempotency_key).await;
         }
         let job_id = if of.is_array() { self.draw_array_id() } else { self.draw_job_id() };

@@ -2,15 +2,13 @@
 
 use quorla_api::limits::FUNCTIONS_DESCRIBED_MAX;
 use quorla_api::{
-    ErrorBody, ErrorCode, FunctionDefaults, FunctionDescription, FunctionQuery, FunctionReply, FunctionRequest,
-    FunctionSummary, FunctionView, FunctionsQuery, JsonText, RemoveFunction, Reply, Request,
+    FunctionDescription, FunctionQuery, FunctionReply, FunctionRequest, FunctionSummary, FunctionView, FunctionsQuery,
+    JsonText, RemoveFunction, Reply, Request,
 };
 
 use super::{Client, foreign};
 use crate::error::Error;
 
-/// The version of the protocol that brought descriptions and defaults of functions.
-const DESCRIBED_FUNCTIONS: u16 = 3;
 /// Bytes of schemas after which another request begins.
 const REQUEST_BYTES_ENOUGH: usize = 512 * 1024;
 
@@ -62,45 +60,28 @@ impl Client {
         }
     }
 
-    /// Stores descriptions, as a [`crate::worker::Worker`] does when it starts. Returns false if the cluster is too old to
-    /// keep them, and none has defaults.
+    /// Stores descriptions, as a [`crate::worker::Worker`] does when it starts.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `schema_differs` if a version was described with another schema, and with
-    /// `version_unsupported` if the cluster is too old for defaults.
-    pub async fn describe_functions(&self, functions: &[FunctionDescription]) -> Result<bool, Error> {
+    /// [`Error::Refused`] with `schema_differs` if a version was described with another schema.
+    pub async fn describe_functions(&self, functions: &[FunctionDescription]) -> Result<(), Error> {
         functions.iter().try_for_each(FunctionDescription::check)?;
-        if self.is_before_descriptions() {
-            let with_defaults = functions.iter().find(|function| function.defaults != FunctionDefaults::default());
-            let Some(function) = with_defaults else { return Ok(false) };
-            let message =
-                format!("describe functions: {} has defaults, and the node is too old for them", function.name);
-            return Err(ErrorBody::new(ErrorCode::VersionUnsupported, message).hint("Upgrade the cluster.").into());
-        }
-        let mut are_stored = true;
         for part in parts(functions) {
             let request = Request::Function(FunctionRequest::Describe(part));
             match self.ask(&request, None).await? {
-                Reply::Function(FunctionReply::Described(described)) => are_stored &= described.stored,
+                Reply::Function(FunctionReply::Described(_)) => {}
                 _ => return Err(foreign(&request)),
             }
         }
-        Ok(are_stored)
-    }
-
-    /// Whether the node of the current connection is too old for descriptions and defaults.
-    pub(super) fn is_before_descriptions(&self) -> bool {
-        self.inner.keeper.server_version().is_some_and(|version| version < DESCRIBED_FUNCTIONS)
+        Ok(())
     }
 }
 
-/// Splits descriptions into requests. Those with defaults come first: they make an upgraded cluster keep the others too.
+/// Splits descriptions into requests.
 fn parts(functions: &[FunctionDescription]) -> Vec<Vec<FunctionDescription>> {
-    let mut ordered = functions.to_vec();
-    ordered.sort_by_key(|function| function.defaults == FunctionDefaults::default());
     let mut parts = Vec::<Vec<FunctionDescription>>::new();
     let mut bytes = 0;
-    for function in ordered {
+    for function in functions.iter().cloned() {
         let schemas = function.input_schema.iter().chain(&function.result_schema);
         let added: usize = schemas.map(JsonText::as_str).map(str::len).sum();
         match parts.last_mut().filter(|part| part.len() < FUNCTIONS_DESCRIBED_MAX && bytes < REQUEST_BYTES_ENOUGH) {

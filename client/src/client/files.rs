@@ -12,9 +12,6 @@ use crate::error::Error;
 use crate::keeper::Keeper;
 use crate::options::Options;
 
-/// The first version of the protocol that has file sets.
-const FILES_VERSION: u16 = 3;
-
 /// How long one request with content may take. Several of them share the network link, which may be slow.
 const CONTENT_TIMEOUT_MS: u64 = 300_000;
 
@@ -134,11 +131,6 @@ impl Client {
             Reply::Files(reply) => pick(reply).ok_or_else(|| foreign(&request)),
             _ => Err(foreign(&request)),
         }
-    }
-
-    /// Whether the connected node knows file sets.
-    pub(crate) async fn knows_files(&self) -> Result<bool, Error> {
-        Ok(self.welcome().await?.version >= FILES_VERSION)
     }
 
     /// R73: content has its own connection, so that submits and renewals of leases never wait behind it.

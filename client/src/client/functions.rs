@@ -10,9 +10,6 @@ use serde::de::DeserializeOwned;
 use super::{Client, call_for, foreign};
 use crate::error::Error;
 
-/// The version of the protocol in which a worker names the hashes of its code.
-const SOURCES_VERSION: u16 = 4;
-
 impl Client {
     /// Calls a function of a worker and waits for its result, however long that takes. The call is a job like any
     /// other: a program that needs more settings (a queue, retries, an idempotency key) submits [`JobRequest::call`]
@@ -50,12 +47,7 @@ impl Client {
         call_for!(self, Request::Workers(self.read), None, Reply::Workers)
     }
 
-    pub(crate) async fn open_worker(&self, mut opening: OpenWorker) -> Result<WorkPage, Error> {
-        // R60: an older node would not understand these fields.
-        opening.reads_files = self.knows_files().await?;
-        if self.welcome().await?.version < SOURCES_VERSION {
-            opening.sources = None;
-        }
+    pub(crate) async fn open_worker(&self, opening: OpenWorker) -> Result<WorkPage, Error> {
         call_for!(self, Request::OpenWorker(Box::new(opening)), None, Reply::Work)
     }
 

@@ -68,12 +68,9 @@ impl Client {
     pub async fn queue(&self, name: &str) -> Result<QueueView, Error> {
         let request = QueueRequest::Info { queue: name.to_owned(), read: self.read };
         let request = Request::Queue(request);
-        match self.ask(&request, None).await {
-            Ok(Reply::Queue(QueueReply::Info(queue))) => Ok(*queue),
-            Ok(_) => Err(foreign(&request)),
-            // A node of the first release does not know the request.
-            Err(Error::Refused(body)) if body.code == ErrorCode::MalformedFrame => self.queue_of_list(name).await,
-            Err(error) => Err(error),
+        match self.ask(&request, None).await? {
+            Reply::Queue(QueueReply::Info(queue)) => Ok(*queue),
+            _ => Err(foreign(&request)),
         }
     }
 
@@ -134,20 +131,6 @@ impl Client {
         match self.ask(&request, None).await? {
             Reply::Queue(QueueReply::Info(queue)) => Ok(*queue),
             _ => Err(foreign(&request)),
-        }
-    }
-
-    async fn queue_of_list(&self, name: &str) -> Result<QueueView, Error> {
-        let mut after = None;
-        loop {
-            let page = self.queues(after).await?;
-            if let Some(found) = page.queues.into_iter().find(|queue| queue.name == name) {
-                return Ok(found);
-            }
-            after = page.next;
-            if after.is_none() {
-                return Ok(QueueView::idle(name));
-            }
         }
     }
 

@@ -98,7 +98,7 @@ impl Client {
         self.change_secret(SecretRequest::Remove(remove)).await
     }
 
-    /// Says what [`Client::remove_secret`] would do, and changes nothing. Nodes of release 0.2.0 refuse this.
+    /// Says what [`Client::remove_secret`] would do, and changes nothing.
     ///
     /// # Errors
     /// As [`Client::remove_secret`].

@@ -258,9 +258,12 @@ fn of_one_job(error: &Error, job: JobId) -> Error {
         Error::OutcomeUnknown { attempted, reason, .. } => {
             Error::OutcomeUnknown { attempted, reason: reason.clone(), job: Some(job) }
         }
-        Error::Unavailable { attempted, addresses, reason } => {
-            Error::Unavailable { attempted, addresses: addresses.clone(), reason: reason.clone() }
-        }
+        Error::Unavailable { attempted, addresses, reason, has_failed_handshake } => Error::Unavailable {
+            attempted,
+            addresses: addresses.clone(),
+            reason: reason.clone(),
+            has_failed_handshake: *has_failed_handshake,
+        },
         Error::HandshakeRefused { reason } => Error::HandshakeRefused { reason: reason.clone() },
         _ => Error::ForeignReply { attempted: "submit jobs" },
     }

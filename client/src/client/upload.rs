@@ -130,11 +130,9 @@ impl Client {
     /// Boxed, so that the futures of ordinary submits stay small.
     fn upload_input<'a>(&'a self, job: &'a mut JobRequest) -> BoxFuture<'a, Result<(), Error>> {
         Box::pin(async move {
-            if self.knows_files().await? {
-                let input = std::mem::take(&mut job.stdin).into_bytes();
-                job.check()?;
-                job.large_input = Some(self.upload_bytes(LARGE_INPUT_PATH, input).await?.digest);
-            }
+            let input = std::mem::take(&mut job.stdin).into_bytes();
+            job.check()?;
+            job.large_input = Some(self.upload_bytes(LARGE_INPUT_PATH, input).await?.digest);
             Ok(())
         })
     }

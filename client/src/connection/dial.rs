@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorla_api::codec::encode_body;
-use quorla_api::{ErrorBody, ErrorCode, Hello, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, Reply, Request, Welcome};
+use quorla_api::version::{OLDEST_RELEASE, OLDEST_VERSION};
+use quorla_api::{ErrorBody, ErrorCode, Hello, Reply, Request, Welcome};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use super::over_url::UrlDialer;
@@ -29,6 +30,9 @@ pub(crate) enum ConnectError {
     /// No server answers there at the moment.
     #[error("connect to {address}: {reason}")]
     Unreachable { address: String, reason: String },
+    /// Some servers are down, and the others reject the client. Retrying may help.
+    #[error("{unreachable}; another node answers, but the handshake fails: {rejected}")]
+    PartlyRejected { unreachable: String, rejected: String },
     /// One side does not trust the other. Retrying does not help.
     #[error("connect to {address}: {reason}")]
     Rejected { address: String, reason: String },
@@ -38,10 +42,21 @@ pub(crate) enum ConnectError {
 }
 
 impl ConnectError {
+    /// The error to give up with when the time is up.
+    pub(crate) fn unavailable(&self, attempted: &'static str, addresses: &[String]) -> Error {
+        let has_failed_handshake = matches!(self, Self::PartlyRejected { .. });
+        Error::Unavailable {
+            attempted,
+            addresses: addresses.join(", "),
+            reason: self.to_string(),
+            has_failed_handshake,
+        }
+    }
+
     /// The error to give up with, if retrying does not help.
     pub(crate) fn rejection(&self) -> Option<Error> {
         match self {
-            Self::Unreachable { .. } => None,
+            Self::Unreachable { .. } | Self::PartlyRejected { .. } => None,
             Self::Rejected { .. } => Some(Error::HandshakeRefused { reason: self.to_string() }),
             Self::Refused { body, .. } => Some(Error::Refused(body.clone())),
         }
@@ -185,24 +200,24 @@ async fn exchange_hello(link: &Link, hello: &Hello) -> Result<(Welcome, i64), He
     let trip = Stopwatch::start();
     let response = link.exchange(body, Lane::Prompt, DIAL_TIMEOUT).await.map_err(HelloError::Exchange)?;
     match response.outcome {
-        Ok(Reply::Welcome(welcome)) if welcome.version < PROTOCOL_VERSION_MIN => {
-            let message = format!("greet the server: it speaks version {}, not {PROTOCOL_VERSION}", welcome.version);
-            let body = ErrorBody::new(ErrorCode::VersionUnsupported, message).hint("Upgrade the server first.");
-            Err(HelloError::Refused(Box::new(body)))
-        }
+        Ok(Reply::Welcome(welcome)) if welcome.version < u16::from(OLDEST_VERSION) => Err(node_is_too_old()),
         Ok(Reply::Welcome(welcome)) => {
             let server_now_ms = welcome.server_time_ms.saturating_add(trip.elapsed_ms() / 2);
             Ok((welcome, server_now_ms.cast_signed().wrapping_sub(wall_ms().cast_signed())))
         }
         Ok(_) => Err(HelloError::Foreign),
-        // R60: an older node can only report that it could not read the greeting.
-        Err(body) if body.code == ErrorCode::MalformedFrame && hello.team.is_some() => {
-            let body =
-                ErrorBody::new(ErrorCode::VersionUnsupported, "choose a team: the node runs a version without teams");
-            Err(HelloError::Refused(Box::new(body.hint("Upgrade the cluster, or leave out the team."))))
-        }
+        // A node before teams can only report that it could not read the greeting.
+        Err(body) if body.code == ErrorCode::MalformedFrame && hello.team.is_some() => Err(node_is_too_old()),
         Err(body) => Err(HelloError::Refused(Box::new(body))),
     }
+}
+
+/// R60: the refusal of a node before the oldest supported release.
+fn node_is_too_old() -> HelloError {
+    let message = format!("greet the server: it is older than {OLDEST_RELEASE}, which this client needs");
+    let hint =
+        "Use the client of the cluster's release. To upgrade, stop all nodes, and start them with the new program.";
+    HelloError::Refused(Box::new(ErrorBody::new(ErrorCode::VersionUnsupported, message).hint(hint)))
 }
 
 /// TLS alerts are transport errors 0x100 to 0x1ff (RFC 9001, section 4.8); they are permanent, and so is the rejection

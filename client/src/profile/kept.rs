@@ -64,9 +64,7 @@ impl Profile {
     pub fn remove(directory: &Path, name: &str) -> Result<(), SetupError> {
         let path = path_of(directory, name)?;
         let failed = |source: std::io::Error| match source.kind() {
-            ErrorKind::NotFound => {
-                SetupError::NoProfile { reason: format!("there is no profile {name} at {}", path.display()) }
-            }
+            ErrorKind::NotFound => SetupError::no_profile(format!("there is no profile {name} at {}", path.display())),
             _ => SetupError::Write { what: "a profile", path: path.clone(), source },
         };
         let _turn = turn(directory).map_err(failed)?;

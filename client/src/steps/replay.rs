@@ -95,10 +95,7 @@ impl Replay {
         let mut next = Some(0);
         while let Some(from) = next {
             let asked = ReplaySteps { requester: self.job, fence: self.fence, from, with_views: true };
-            let page = match patiently(|| client.replay_steps(asked)).await {
-                Err(error) if error.is_too_new() => break,
-                page => page?,
-            };
+            let page = patiently(|| client.replay_steps(asked)).await?;
             next = page.next;
             for step in page.steps {
                 let output = Tail { bytes: step.output.unwrap_or_default(), bytes_omitted: 0 };

@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::future::{AbortHandle, BoxFuture};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
-use quorla_api::{Call, CallEnd, CallOutcome, FunctionDescription, OpenWorker, ReportWork, RequestId};
+use quorla_api::{Call, CallEnd, CallOutcome, OpenWorker, ReportWork, RequestId};
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 
@@ -37,8 +37,6 @@ const LAST_WORD_MS: u64 = 10_000;
 pub(super) struct WorkerPlan {
     /// The registration request, without its id.
     pub(super) opening: OpenWorker,
-    /// The descriptions of those of its functions that the cache knows by their source.
-    pub(super) sources: Vec<FunctionDescription>,
     /// Calls that run at once; the others wait.
     pub(super) slots: usize,
     /// By name.
@@ -252,7 +250,7 @@ impl WorkerLoop {
     /// Registers the worker for new work, if possible at another node than this one.
     fn open(&mut self, left: Option<AbandonedNode>) {
         self.newest = None;
-        let opening = Registration::open(self.home.clone(), self.plan.opening.clone(), self.plan.sources.clone(), left);
+        let opening = Registration::open(self.home.clone(), self.plan.opening.clone(), left);
         self.asking.push(opening.map(RequestResult::Opened).boxed());
     }
 

@@ -82,7 +82,7 @@ pub(crate) async fn store_result(
     let files = if result_sets.len() == 1 { result_sets.pop() } else { None };
     let mut saved = Saved { files, result_sets, ..Saved::default() };
     let is_large = result.len() > room;
-    let result = if is_large && client.knows_files().await? {
+    let result = if is_large {
         let uploaded = Box::pin(client.upload_bytes(LARGE_RESULT_PATH, result.into_bytes())).await?;
         saved.large_result = Some(uploaded.digest);
         Payload::default()

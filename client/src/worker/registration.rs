@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use quorla_api::{ErrorCode, FunctionDescription, OpenWorker, ReportWork, RequestId, TakeWork, WorkPage};
+use quorla_api::{ErrorCode, OpenWorker, ReportWork, RequestId, TakeWork, WorkPage};
 
 use crate::client::Client;
 use crate::clock::boot_ms;
@@ -78,24 +78,14 @@ impl EndlessBackoff {
 impl Registration {
     /// Registers a worker at any node, if possible another one than it leaves. Retries until that succeeds, or is
     /// refused permanently.
-    pub(super) async fn open(
-        home: Client,
-        opening: OpenWorker,
-        sources: Vec<FunctionDescription>,
-        left: Option<AbandonedNode>,
-    ) -> Opened {
+    pub(super) async fn open(home: Client, opening: OpenWorker, left: Option<AbandonedNode>) -> Opened {
         // Until the old registration has expired, it still holds the name.
         let mut is_marked = left.is_some();
         let mut is_missed = left.as_ref().is_some_and(|left| left.is_lost);
         let leaves = left.as_ref().map(|left| left.address.as_str());
         let mut pauses = EndlessBackoff::begin();
         loop {
-            // R108: older nodes take the last hash before a registration for that of the worker's code.
-            let opened = async {
-                home.describe_functions(&sources).await?;
-                Self::open_once(&home, &opening, leaves, is_marked).await
-            };
-            match opened.await {
+            match Self::open_once(&home, &opening, leaves, is_marked).await {
                 Ok((post, answer)) => {
                     post.tell_open(is_missed);
                     return Ok((post, answer));
@@ -170,19 +160,8 @@ impl Registration {
 
 /// Delivers a report through a node. If that node does not know the worker, the fences identify its calls. So no result
 /// is lost with a node, and a repeated report counts once.
-pub(super) async fn deliver(client: Client, mut report: ReportWork) -> Delivery {
+pub(super) async fn deliver(client: Client, report: ReportWork) -> Delivery {
     let Err(error) = client.report_work(report.clone()).await else { return Delivery::Over(report) };
-    if error.is_too_new() && report.ends.iter().any(|end| end.failure.is_some() || end.continues) {
-        // R60: the node is older than this library.
-        for end in &mut report.ends {
-            end.failure = None;
-            if std::mem::take(&mut end.continues) {
-                let message = "go on as a new job: the node runs an older version".to_owned();
-                end.outcome = quorla_api::CallOutcome::Failed { code: super::Failure::UNFIT, message };
-            }
-        }
-        return Delivery::Again(report);
-    }
     let calls = report.ends.len();
     let is_over = !may_pass(&error);
     match (calls, is_over) {

@@ -35,6 +35,8 @@ pub(crate) enum Act {
 #[derive(Clone)]
 pub(crate) enum Greeting {
     Welcome,
+    /// Welcome with this version of the protocol.
+    OfVersion(u16),
     Refuse(ErrorBody),
     Silence,
     /// Close the connection with this code and reason.
@@ -230,6 +232,7 @@ impl Serve {
             self.greetings.send_modify(|count| *count += 1);
             return match self.greeting.lock().unwrap().clone() {
                 Greeting::Welcome => Act::Reply(Reply::Welcome(self.welcome())),
+                Greeting::OfVersion(version) => Act::Reply(Reply::Welcome(Welcome { version, ..self.welcome() })),
                 Greeting::Refuse(body) => Act::Refuse(body),
                 Greeting::Silence => Act::Silence,
                 Greeting::Close(code, reason) => Act::Close(code, reason),
@@ -246,7 +249,7 @@ impl Serve {
             role: None,
             cluster_name: None,
             limits: None,
-            version: 1,
+            version: quorla_client::PROTOCOL_VERSION,
             cluster_id: "test".into(),
             node: self.address.clone(),
             principal: "client".into(),

@@ -77,6 +77,22 @@ async fn a_refused_greeting_keeps_the_servers_code_and_hint() {
 }
 
 #[tokio::test]
+async fn a_server_before_the_oldest_version_is_refused_with_the_way_to_upgrade() {
+    let authority = Authority::new();
+    let server = Server::start(&authority, accept_all);
+    let oldest = u16::from(quorla_client::version::OLDEST_VERSION);
+    server.greet(Greeting::OfVersion(oldest - 1));
+    let error = Client::connect(options(&authority, &[&server])).await.unwrap_err();
+    assert_eq!(error.code(), "version_unsupported");
+    assert!(
+        error.to_string().contains("older than 0.4.0") && error.hint().unwrap().contains("stop all nodes"),
+        "{error}"
+    );
+    server.greet(Greeting::OfVersion(oldest));
+    Client::connect(options(&authority, &[&server])).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_server_that_is_stopping_is_left_for_another_one() {
     let authority = Authority::new();
     let stopping = Server::start(&authority, accept_all);

@@ -2867,8 +2867,6 @@ export type QueueView = {
   oldest_waiting_ms?: number | null;
   /** Who paused it, if it is paused. */
   paused?: PauseView | null;
-  /** The former name of `delayed`. */
-  pausing: number;
   /** For how many milliseconds its ended jobs are kept, if that is not `retention.hot`. */
   retention_ms?: number | null;
   /** Jobs that run. */

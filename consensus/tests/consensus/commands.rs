@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorla_ledger::codec::encode_command;
 use quorla_ledger::command::{Command, FoundCluster, RegisterNode};
-use quorla_ledger::ids::{BootId, ClusterId, NodeKey, RootId, StorageId, TeamId};
+use quorla_ledger::ids::{BootId, ClusterId, NodeKey, Principal, RootId, StorageId, TeamId};
 use quorla_ledger::spec::Resources;
 use quorla_ledger::trust::NewRoot;
 use quorla_ledger::units::{Bytes, MilliCpu};
@@ -36,6 +36,11 @@ pub fn register(number: u64) -> Vec<u8> {
         pool_token: None,
         sources: None,
     }))
+}
+
+/// Raises the ledger to the oldest supported version.
+pub fn raise() -> Vec<u8> {
+    encode_command(&Command::FinishUpgrade { by: Principal([1; 32]), version: quorla_api::version::OLDEST_VERSION })
 }
 
 pub fn key_of(number: u64) -> NodeKey {

@@ -78,11 +78,25 @@ async fn a_leader_refuses_what_a_node_does_not_know_though_a_member_forwards_it_
     let cluster = TestGroup::of(3, fast()).await;
     let leader = cluster.position_of(cluster.leader().await);
     cluster.do_at(leader, commands::register(1)).await;
-    let of_next_version = vec![2, 0];
+    let of_next_version = vec![quorla_ledger::command::COMMAND_VERSION + 1, 0];
     let commands = vec![commands::register(2), of_next_version, commands::register(3)];
     let replies = cluster.node((leader + 1) % 3).consensus.propose_many(Lane::Owner, commands).await.unwrap();
     assert!(is_registered(&replies[0]) && is_registered(&replies[2]), "{replies:?}");
     assert_eq!(replies[1], Reply::Refused(Refusal::CommandIsTooNew { node: "node-1".to_owned() }));
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_raise_to_the_oldest_version_does_not_wait_for_an_older_node_in_the_ledger() {
+    let cluster = TestGroup::of(3, fast()).await;
+    let leader = cluster.position_of(cluster.leader().await);
+    cluster.do_at(leader, commands::register(1)).await;
+    let needs_raise = || cluster.node(leader).consensus.inspect(quorla_ledger::Ledger::needs_raise);
+    assert!(needs_raise());
+    let raised = cluster.node((leader + 1) % 3).consensus.propose(Lane::Owner, commands::raise()).await.unwrap();
+    assert_eq!((raised, needs_raise()), (Reply::Recorded, false));
+    let older = cluster.node(leader).consensus.propose(Lane::Owner, commands::register(2)).await.unwrap();
+    assert!(matches!(older, Reply::Refused(Refusal::NodeIsOutdated { .. })), "{older:?}");
     cluster.stop_all().await;
 }
 

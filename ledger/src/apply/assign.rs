@@ -71,7 +71,7 @@ impl<R: Records> Transaction<'_, R> {
         // For a team's worker, other teams' lines must not use up the number of lines that are scanned.
         let teams = if place.record.team.is_default() { hot.teams_due() } else { [place.record.team].into() };
         let fits = |head: &LineHead<'_>| takes(&head.placement_request());
-        let head = if hot.knows(SHARES_BY_RESOURCE) && teams.len() > 1 {
+        let head = if !hot.replays_before(SHARES_BY_RESOURCE) && teams.len() > 1 {
             let heads =
                 teams.into_iter().filter_map(|team| hot.queue.heads_of(team).take(HEADS_SCANNED_MAX).find(fits));
             heads.min_by_key(|head| (!hot.defect.is(Defect::SharesIgnored)).then(|| hot.rank_for(head.demand)))?
@@ -219,7 +219,8 @@ impl<R: Records> Transaction<'_, R> {
     fn passed_in_shared_queue(&self, record: &JobRecord) -> Option<JobId> {
         let hot = self.hot();
         let queue = record.queue_name();
-        let fair = hot.queues.fair(queue).filter(|_| hot.knows(SHARES_BY_RESOURCE) && !self.has_rate(queue))?;
+        let fair =
+            hot.queues.fair(queue).filter(|_| !hot.replays_before(SHARES_BY_RESOURCE) && !self.has_rate(queue))?;
         let (job, demand) = fair.next_turn(|demand| self.could_reserve(demand))?;
         let is_passed = *demand != record.demand && !hot.places().any(|place| place.is_free_for(demand));
         is_passed.then_some(job)
@@ -230,13 +231,13 @@ impl<R: Records> Transaction<'_, R> {
         self.hot().fits_quota(demand) && self.hot().places().any(|place| place.is_worth_reserving(demand))
     }
 
-    /// Moves a team back among those with the same load. A cluster without teams stores nothing (R59).
+    /// Moves a team back among those with the same load. A cluster without teams stores nothing.
     fn count_turn_of_team(&mut self, demand: &Demand) {
         if self.hot().trust.teams().are_used() && !demand.calls_function() {
             let mut account = self.hot().account(demand.team);
             account.start(demand, &mut self.hot().teams.clock());
             let tally = self.hot().teams.tally(demand.team);
-            let turn_ends = if self.knows(SHARES_BY_RESOURCE) { account.turn_ends } else { tally.turn_ends };
+            let turn_ends = if self.replays_before(SHARES_BY_RESOURCE) { tally.turn_ends } else { account.turn_ends };
             self.save_tally(TeamTally { turn: account.turn, turn_ends, ..tally });
         }
     }

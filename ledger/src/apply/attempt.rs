@@ -18,7 +18,7 @@ use crate::{
     step::LOCAL,
     tables,
     units::{Bytes, Millis, to_u64},
-    version::{CODES_AS_REPORTED, SUSPECTS, value_bytes_max},
+    version::{CODES_AS_REPORTED, SUSPECTS},
 };
 
 /// The most bytes of the message in an exit.
@@ -107,7 +107,8 @@ impl<R: Records> Transaction<'_, R> {
     /// function's new state, which is stored if the job has succeeded.
     fn follow(&mut self, mut record: JobRecord, stopped: Option<StopCause>, exit: Exit, state: Option<Vec<u8>>) {
         let now = self.now();
-        let codes = if self.knows(CODES_AS_REPORTED) { ExitCodeRule::Reported } else { ExitCodeRule::OfPrograms };
+        let codes =
+            if self.replays_before(CODES_AS_REPORTED) { ExitCodeRule::OfPrograms } else { ExitCodeRule::Reported };
         let is_lost = exit == Exit::GivenUp;
         let is_unknown = is_lost || stopped.is_some();
         let loses_node = stopped.map_or(is_lost, |cause| cause == StopCause::Drain);
@@ -150,8 +151,10 @@ impl<R: Records> Transaction<'_, R> {
             None => record.after_exit(now, exit, codes),
         };
         // R107
-        record.demand.is_suspect |=
-            record.losses >= LOSSES_OF_SUSPECT && is_lost && record.demand.calls_function() && self.knows(SUSPECTS);
+        record.demand.is_suspect |= record.losses >= LOSSES_OF_SUSPECT
+            && is_lost
+            && record.demand.calls_function()
+            && !self.replays_before(SUSPECTS);
         if record.called_off().is_some() && !record.state.is_ended() {
             // R62: it was only allowed to finish this attempt.
             record.state = JobState::Cancelled { at: now };
@@ -185,7 +188,7 @@ impl<R: Records> Transaction<'_, R> {
         let failure = tails.failure.map(|failure| Box::new(failure.bounded()));
         let tail_bytes_max = usize::try_from(Limit::OutputTailBytes.max()).expect("a tail fits memory");
         let is_result = record.demand.calls_function() || fence == LOCAL;
-        let stdout_bytes_max = if is_result { value_bytes_max(self.command_version()) } else { tail_bytes_max };
+        let stdout_bytes_max = if is_result { self.value_bytes_max() } else { tail_bytes_max };
         let stdout = tails.stdout.bounded(stdout_bytes_max);
         let tails = Tails { stdout, stderr: tails.stderr.bounded(tail_bytes_max), failure };
         let tails = self.within_budget(record.id, tails);

@@ -119,7 +119,7 @@ impl<R: Records> Transaction<'_, R> {
             return Err(Unkept::OutputIsLost);
         }
         let keys: Vec<String> = spec.customer_keys().map(str::to_owned).collect();
-        let has_owner = self.knows(ERASURES) && !(spec.labels.is_empty() && keys.is_empty());
+        let has_owner = !self.replays_before(ERASURES) && !(spec.labels.is_empty() && keys.is_empty());
         let owner = has_owner.then(|| Box::new(CacheOwner { team: spec.team(), labels: spec.labels.clone(), keys }));
         if self.request_key(spec) != asked.1 {
             return Err(Unkept::InputsChanged);

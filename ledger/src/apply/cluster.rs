@@ -75,7 +75,7 @@ impl<R: Records> Transaction<'_, R> {
     /// The version in use rises with every command that is not refused, so this one has nothing else to do.
     pub(crate) fn finish_upgrade(&mut self, version: u8) -> Outcome {
         let cluster = self.cluster()?;
-        if !self.knows(version) {
+        if self.command_version() < version {
             // Only a command that writes a record gets a row in the audit log.
             self.save_cluster(cluster);
         }
@@ -125,7 +125,7 @@ impl<R: Records> Transaction<'_, R> {
         self.meta().generation = generation;
         self.replace_node(&name, node);
         // The policy table can't express this, because its audit rows are written from an earlier version on.
-        if self.knows(RESTORES_AUDITED) {
+        if !self.replays_before(RESTORES_AUDITED) {
             let decision = Decision::new(None, "cluster.restore", &name).with(format!("generation {generation}"));
             self.record_decision(decision, &admitted);
         }

@@ -53,7 +53,8 @@ impl<R: Records> Transaction<'_, R> {
         spec.set_input(input);
         spec.program.options.large_input = None;
         spec.set_input_sets(saved.map(|saved| saved.sets().collect()).unwrap_or_default());
-        let keeps_cursors = self.knows(KEPT_EVENTS) && !self.hot().defect.is(Defect::ContinuationForgetsEvents);
+        let keeps_cursors =
+            !self.replays_before(KEPT_EVENTS) && !self.hot().defect.is(Defect::ContinuationForgetsEvents);
         let reader = keeps_cursors.then(|| record.event_reader());
         let flow = Some(Box::new(Flow { continues: Some(record.id), reader, ..Flow::default() }));
         // It starts after the clean-up steps of this job.

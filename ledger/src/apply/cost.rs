@@ -116,7 +116,7 @@ impl<R: Records> Transaction<'_, R> {
 
     fn index_open_charge(&mut self, job: JobId, spending: &JobSpending) {
         let open = spending.charges.iter().find(|charge| charge.booking.is_some());
-        let Some(&ChargeRecord { fence, number, .. }) = open.filter(|_| self.knows(CHARGES_CLOSED)) else {
+        let Some(&ChargeRecord { fence, number, .. }) = open.filter(|_| !self.replays_before(CHARGES_CLOSED)) else {
             return self.forget_open_charge(job);
         };
         let open = OpenCharge { attempt: Requester { job, fence }, number };

@@ -31,7 +31,7 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         let mut record = self.node(node)?.record.clone();
-        let by = self.knows(RECORDS_PEOPLE).then_some(request.principal);
+        let by = !self.replays_before(RECORDS_PEOPLE).then_some(request.principal);
         let drain = drain.map(|order| Drain::ordered(record.drain.as_ref(), order, by, self.now()));
         if record.drain != drain {
             let draining = drain.is_some();
@@ -85,7 +85,7 @@ impl<R: Records> Transaction<'_, R> {
         let until = self.now().after(REVOKED_FOR_MAX);
         self.revoke_key(RevokeKey { key, by, reason: reason.clone(), until })?;
         let order = DrainOrder { deadline: None, reason, leaves: true, shrinks: true };
-        let by = by.filter(|_| self.knows(RECORDS_PEOPLE));
+        let by = by.filter(|_| !self.replays_before(RECORDS_PEOPLE));
         record.drain = Some(Drain::ordered(record.drain.as_ref(), order, by, self.now()));
         self.release_reservation(node);
         self.save_node(record);

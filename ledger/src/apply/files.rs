@@ -105,7 +105,7 @@ impl<R: Records> Transaction<'_, R> {
         // R101: an array whose removal has begun would give only a part of its files.
         let is_whole = |job: JobId| {
             let array = job.whole();
-            job.is_plain() || !self.knows(KEEPS_NAMED_JOBS) || self.stored_array(array).is_some()
+            job.is_plain() || self.replays_before(KEEPS_NAMED_JOBS) || self.stored_array(array).is_some()
         };
         let has_job = |job: JobId| self.kept_spec(job).is_some_and(|spec| spec.team() == team) && is_whole(job);
         let check_set = |set: &FilesRef| match set {

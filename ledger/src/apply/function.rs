@@ -88,7 +88,7 @@ impl<R: Records> Transaction<'_, R> {
     /// Leaves out the defaults that decide where and how long a call waits, and its labels, because it has waited already.
     fn store_late_defaults(&mut self, job: JobId, demand: &Demand, submitted_at: Millis) -> Option<ChangedSpec> {
         let described = self.hot().functions.called(demand)?;
-        if described.at < submitted_at || described.defaults.is_none() || !self.knows(LATE_DEFAULTS) {
+        if described.at < submitted_at || described.defaults.is_none() || self.replays_before(LATE_DEFAULTS) {
             return None;
         }
         let former = self.spec(job);

@@ -19,7 +19,7 @@ use crate::{
 
 impl<R: Records> Transaction<'_, R> {
     pub(super) fn report_no_run(&mut self, record: &DefinitionRecord, reason: SkipReason) {
-        if self.knows(DEFINITION_HEALTH) {
+        if !self.replays_before(DEFINITION_HEALTH) {
             self.emit_in(record.team, Event::RunSkipped { definition: record.name.clone(), reason });
         }
     }
@@ -34,7 +34,7 @@ impl<R: Records> Transaction<'_, R> {
             // These skips were a person's decision, or don't concern a schedule.
             _ => return,
         };
-        if self.knows(DEFINITION_HEALTH) && self.is_read(record.team, ClusterEvent::ScheduleSkipped) {
+        if !self.replays_before(DEFINITION_HEALTH) && self.is_read(record.team, ClusterEvent::ScheduleSkipped) {
             let definition = &record.name;
             let input = format!(r#"{{"definition":"{definition}","due_ms":{},"reason":"{reason}"}}"#, due.0);
             self.cluster_events.push((record.team, (ClusterEvent::ScheduleSkipped, input)));
@@ -46,7 +46,7 @@ impl<R: Records> Transaction<'_, R> {
         let has_begun = record.restart() == Restart::Always
             && record.failures == RESTARTING_AFTER
             && matches!(record.state, JobState::BackingOff { .. });
-        if !has_begun || !self.knows(DEFINITION_HEALTH) {
+        if !has_begun || self.replays_before(DEFINITION_HEALTH) {
             return;
         }
         self.emit(Event::JobRestarting(record.id));
@@ -66,7 +66,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// Whether the removal of this job also changes the record of a definition.
     pub(super) fn keeps_outcome(&self, job: &JobRecord) -> bool {
-        self.knows(DEFINITION_HEALTH) && job.definition().is_some()
+        !self.replays_before(DEFINITION_HEALTH) && job.definition().is_some()
     }
 
     /// Copies the outcome of a run into its definition, before its job is removed.

@@ -130,7 +130,7 @@ impl<R: Records> Transaction<'_, R> {
         let state = end.state.take()?;
         record.function_key().filter(|_| end.exit == Exit::Code(0))?;
         let bytes = state.len() + tails.stdout.bytes.len();
-        let bytes_max = crate::version::value_bytes_max(self.command_version());
+        let bytes_max = self.value_bytes_max();
         let message = if bytes > bytes_max {
             format!("its result and state are {bytes} bytes together, and at most {bytes_max} are kept")
         } else if self.meta().state_bytes.0 > STATE_BYTES_MAX {

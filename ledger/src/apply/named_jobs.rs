@@ -31,7 +31,7 @@ impl JobSpec {
 impl<R: Records> Transaction<'_, R> {
     /// Keeps these jobs, tasks or arrays of a team until the job or array `by` has ended.
     pub(super) fn keep_named_jobs(&mut self, by: JobId, team: TeamId, named: impl Iterator<Item = JobId>) {
-        if !self.knows(KEEPS_NAMED_JOBS) || self.hot().defect.is(Defect::NamedJobExpires) {
+        if self.replays_before(KEEPS_NAMED_JOBS) || self.hot().defect.is(Defect::NamedJobExpires) {
             return;
         }
         let named = named.filter(|job| !self.is_foreign(team, *job));

@@ -24,7 +24,7 @@ use crate::{
 
 impl<R: Records> Transaction<'_, R> {
     pub(crate) fn register_node(&mut self, mut registration: RegisterNode) -> Outcome {
-        if !self.knows(DESCRIBED_FUNCTIONS) {
+        if self.replays_before(DESCRIBED_FUNCTIONS) {
             check::labels(&registration.labels).map_err(Refusal::SpecIsInvalid)?;
         }
         check(&registration).map_err(Refusal::SpecIsInvalid)?;
@@ -68,8 +68,8 @@ impl<R: Records> Transaction<'_, R> {
         Ok(self.start_epoch(registration, known, instance, pool))
     }
 
-    /// Handles a repeated registration. It adds the counted resources that could not be registered while the cluster
-    /// was being upgraded.
+    /// Handles a repeated registration. In old log entries, it adds the counted resources that could not be
+    /// registered while the cluster was being upgraded.
     fn complete_registration(&mut self, registration: RegisterNode, mut record: NodeRecord) -> Outcome {
         if !record.up {
             return Err(Refusal::EpochIsStale);

@@ -106,7 +106,7 @@ impl<R: Records> Transaction<'_, R> {
         if from_step.is_some() && list.is_none() {
             return Err(DefinitionRefusal::StepIsUnknown { steps: Vec::new() }.into());
         }
-        let former = (of.is_plain() && self.knows(EFFECTS_UNDONE)).then(|| self.ended_job(of)).flatten();
+        let former = (of.is_plain() && !self.replays_before(EFFECTS_UNDONE)).then(|| self.ended_job(of)).flatten();
         let mut flow = former.as_ref().and_then(|former| self.flow_of_retry(former, list.is_some()));
         // R102
         if let Some(reader) = self.ended_job(of).and_then(|ended| ended.flow()?.reader) {

@@ -216,7 +216,7 @@ impl<R: Records> Transaction<'_, R> {
             }
         };
         let has_failed = |other: &usize| filled.awaits(*other) && run.steps[*other].state == RunStepState::Failed;
-        let failed = (0..position).filter(has_failed).filter(|_| self.knows(ORIGIN_DETAILS));
+        let failed = (0..position).filter(has_failed).filter(|_| !self.replays_before(ORIGIN_DETAILS));
         let failed_steps = failed.map(|other| plan[other].name.clone()).collect();
         let earlier = self.steps_before_retry(record, position).filter(|_| filled.when == When::Success);
         let job = self.start_step(record, filled, failed_steps, step.job, earlier)?;
@@ -225,7 +225,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// R63: what the program at this position has requested in the run that this one repeats.
     fn steps_before_retry(&self, run: &JobRecord, position: usize) -> Option<EarlierSteps> {
-        let before = self.ended_job(run.retry_of.filter(|_| self.knows(EFFECTS_UNDONE))?)?;
+        let before = self.ended_job(run.retry_of.filter(|_| !self.replays_before(EFFECTS_UNDONE))?)?;
         let job = before.run()?.steps.get(position)?.job.filter(|job| job.is_plain())?;
         self.ended_job(job).map_or_else(|| Some(EarlierSteps::default()), |record| record.steps_left_behind())
     }
@@ -301,7 +301,7 @@ impl<R: Records> Transaction<'_, R> {
         let holds = condition.holds(&result.bytes);
         let is_cut = result.dropped.0 > 0 || saved.is_some_and(|saved| saved.large_result.is_some());
         match (&condition.field, &condition.test) {
-            _ if !self.knows(RESULTS_CHECKED) => Ok(holds),
+            _ if self.replays_before(RESULTS_CHECKED) => Ok(holds),
             // If the tail of a result contains the text, so does the whole result.
             (None, ResultTest::Contains(_)) if holds => Ok(true),
             _ if is_cut => Err(Flaw::IsCut),

@@ -76,7 +76,7 @@ impl<R: Records> Transaction<'_, R> {
         run: &RunProgress,
     ) -> Result<PlannedStep, Hindrance> {
         let mut step = PlannedStep::filled(plan, position, run)?;
-        if !self.knows(FILES_ACCOUNTED) {
+        if self.replays_before(FILES_ACCOUNTED) {
             step.spec.program.options.files_from.clear();
         }
         let Some(sources) = &step.sources else { return Ok(step) };

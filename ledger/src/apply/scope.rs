@@ -100,7 +100,7 @@ impl<R: Records> Transaction<'_, R> {
             Reach::Definition(name) | Reach::DefinitionChange(name, _) => check_current(name),
             Reach::FilesName(name) => scope.files_name(name),
             // The right to publish an event does not depend on its readers: see `may_start_reader`.
-            Reach::Event(_) if self.knows(READERS_LEFT_OUT) => Ok(()),
+            Reach::Event(_) if !self.replays_before(READERS_LEFT_OUT) => Ok(()),
             Reach::Event(event) => self.hot().definitions.readers(team, event).try_for_each(check_current),
         }
     }

@@ -1,6 +1,6 @@
 //! Decides which code a worker has, when it registers (R108).
 //!
-//! Libraries since 0.4.0 name their hashes in the registration. Older ones only describe their functions just before, and nothing
+//! The libraries name their hashes in the registration. Other workers may only describe their functions just before, and nothing
 //! tells whose description is whose. So descriptions are counted until as many workers have registered. If those of that time differ,
 //! the code of these workers is unknown, and nothing is cached from them.
 
@@ -34,7 +34,8 @@ impl<R: Records> Transaction<'_, R> {
 
     /// The names and hashes of those descriptions that are counted.
     pub(super) fn sources_in(&self, functions: &[FunctionDescription]) -> Vec<(String, Option<String>)> {
-        let counted = functions.iter().filter(|function| function.version.is_none() && self.knows(WORKER_SOURCES));
+        let counted =
+            functions.iter().filter(|function| function.version.is_none() && !self.replays_before(WORKER_SOURCES));
         counted.map(|function| (function.name.clone(), function.source.clone())).collect()
     }
 
@@ -45,7 +46,7 @@ impl<R: Records> Transaction<'_, R> {
         instance: Option<WorkerOf>,
     ) -> Option<BTreeMap<String, String>> {
         let own = registration.sources.take();
-        if registration.host.is_none() || !self.knows(WORKER_SOURCES) {
+        if registration.host.is_none() || self.replays_before(WORKER_SOURCES) {
             return own;
         }
         let mut described = BTreeMap::new();

@@ -90,7 +90,8 @@ impl<R: Records> Transaction<'_, R> {
     /// other steps in each attempt, as an agent does whose prompt changes, and would be retried without end.
     pub(crate) fn recount_failures(&self, record: &mut JobRecord, fence: Fence) {
         let all = record.extras.as_ref().map_or(0, |extras| extras.failed_attempts - extras.budget_waits);
-        if record.failures < all && self.knows(SKIPS_ARE_NO_PROGRESS) && self.has_skipped_step(record, fence) {
+        if record.failures < all && !self.replays_before(SKIPS_ARE_NO_PROGRESS) && self.has_skipped_step(record, fence)
+        {
             record.failures = all;
         }
     }
@@ -128,7 +129,7 @@ impl<R: Records> Transaction<'_, R> {
         if *any && live.len() < steps.len() {
             return Err(Refusal::StepsHaveEnded);
         }
-        let counts_closing = self.knows(CLEAN_UP);
+        let counts_closing = !self.replays_before(CLEAN_UP);
         if let Some(step) = self.hot().find_deadlock(*job, &live, counts_closing, |job| self.holder_later(job)) {
             return Err(Refusal::StepWaitsForRequester { step });
         }
@@ -330,7 +331,8 @@ impl<R: Records> Transaction<'_, R> {
         let has_effect = |terms: &StepTerms| terms.undo.is_some() && matches!(terms.kind, StepKind::Local(Some(_)));
         self.requester(asked.requester).or_else(|refusal| {
             let is_late = asked.requester.job.is_plain() && asked.terms.as_deref().is_some_and(has_effect);
-            let record = (is_late && self.knows(EFFECTS_UNDONE)).then(|| self.live_job(asked.requester.job)).flatten();
+            let record =
+                (is_late && !self.replays_before(EFFECTS_UNDONE)).then(|| self.live_job(asked.requester.job)).flatten();
             let is_current =
                 |record: &JobRecord| record.state.placed().is_some_and(|it| it.fence == asked.requester.fence);
             record.filter(is_current).ok_or(refusal)

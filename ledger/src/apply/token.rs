@@ -120,7 +120,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     pub(crate) fn expire_tokens(&mut self, ids: &[TokenId]) -> Outcome {
-        if ids.len() > if self.knows(RECORDS_PEOPLE) { EXPIRED_TOKENS_MAX } else { EXPIRED_RECORDS_MAX } {
+        if ids.len() > if self.replays_before(RECORDS_PEOPLE) { EXPIRED_RECORDS_MAX } else { EXPIRED_TOKENS_MAX } {
             return Err(Refusal::CommandIsTooLarge);
         }
         let now = self.now();
@@ -172,7 +172,7 @@ impl<R: Records> Transaction<'_, R> {
         let role = token.role;
         let limits = token.limits.clone();
         // Nodes and viewers leave nothing behind that names them.
-        if !matches!(role, TokenRole::Node | TokenRole::Viewer) && self.knows(RECORDS_PEOPLE) {
+        if !matches!(role, TokenRole::Node | TokenRole::Viewer) && !self.replays_before(RECORDS_PEOPLE) {
             self.save_principal(PrincipalRecord { principal, name, role: Some(role), limits, at: self.now() });
         }
         self.delete(tables::token(id));

@@ -142,7 +142,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// The event that the webhook of a definition publishes in place of a run.
     fn event_of_hook(&self, record: &DefinitionRecord) -> Option<String> {
-        let may_publish = matches!(record.on, Some(Trigger::Hook(_))) && self.knows(KEPT_EVENTS);
+        let may_publish = matches!(record.on, Some(Trigger::Hook(_))) && !self.replays_before(KEPT_EVENTS);
         may_publish.then(|| self.current_version(record).template.definition.hook_options.publish)?
     }
 
@@ -169,10 +169,10 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         // An event with a key may be the first command of its version.
-        let published = self.distribute_event(publish, key.is_some() || self.knows(KEPT_EVENTS))?;
+        let published = self.distribute_event(publish, key.is_some() || !self.replays_before(KEPT_EVENTS))?;
         let reply = Reply::Definition(DefinitionOutcome::Published(Box::new(published)));
         // R10: a job may wait for days, and then repeats what it has published.
-        let job = publish.from.filter(|job| self.knows(KEPT_EVENTS) && !self.is_foreign(request.team, *job));
+        let job = publish.from.filter(|job| !self.replays_before(KEPT_EVENTS) && !self.is_foreign(request.team, *job));
         self.remember_for(job, request, digest, &reply);
         Ok(reply)
     }
@@ -204,7 +204,7 @@ impl<R: Records> Transaction<'_, R> {
                 Ok(job_id) => published.runs.push(EventRun { definition: reader.name, job_id }),
                 // The quota of one reader's owner must not keep the event from the others.
                 Err(Refusal::Token(_)) => {
-                    published.over_quota.extend(self.knows(READERS_LEFT_OUT).then(|| reader.name.clone()));
+                    published.over_quota.extend(!self.replays_before(READERS_LEFT_OUT).then(|| reader.name.clone()));
                     self.note_dropped(reader, SkipReason::QuotaIsUsed);
                 }
                 // The digests of named file sets may take the last bytes that were free.
@@ -349,7 +349,7 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn new_run(&self, record: &DefinitionRecord, cause: Cause, input: Option<Vec<u8>>) -> NewRun {
         let VersionRecord { by, template: Template { mut spec, plan, definition }, .. } = self.current_version(record);
         let mut origin = Origin { params: definition.params, ..Origin::new(&record.name, record.version, cause) };
-        if origin.due_ms().is_some() && self.knows(ORIGIN_DETAILS) {
+        if origin.due_ms().is_some() && !self.replays_before(ORIGIN_DETAILS) {
             let named = record.schedule().and_then(|schedule| schedule.timezone.as_deref());
             origin.timezone = Some(named.unwrap_or("UTC").to_owned());
         }
@@ -399,7 +399,7 @@ impl<R: Records> Transaction<'_, R> {
         let is_delivered = spec.origin.as_ref().is_some_and(|origin| matches!(origin.cause, Cause::Hook { .. }));
         if is_delivered
             && spec.demand.calls_function()
-            && self.knows(HOOK_OPTIONS)
+            && !self.replays_before(HOOK_OPTIONS)
             && let Some(json) =
                 form::as_json(spec.program.stdin.as_bytes()).filter(|json| json.len() <= STDIN_BYTES_MAX)
         {

@@ -118,7 +118,10 @@ impl Hot {
     /// The resource of which such a job would take the largest part of what is free. If it would take all of several, the one of
     /// which it takes the largest part of the cluster.
     pub(crate) fn scarcest<'d>(&self, demand: &'d Demand, usage: &Usage) -> Resource<'d> {
-        if !self.knows(SHARES_BY_RESOURCE) || demand.calls_function() || self.defect.is(Defect::SharesCountSlots) {
+        if self.replays_before(SHARES_BY_RESOURCE)
+            || demand.calls_function()
+            || self.defect.is(Defect::SharesCountSlots)
+        {
             return Resource::Slots;
         }
         largest(demand, |resource, needed| {
@@ -170,14 +173,16 @@ impl Hot {
             self.queues.fair(line.queue_name()).is_some() && other.queue == line.queue && other != line
         };
         reserved.rank < rank
-            || self.knows(SHARES_BY_RESOURCE)
+            || !self.replays_before(SHARES_BY_RESOURCE)
                 && reserved.rank.class() == rank.class()
                 && self.line_of(reserved.job).zip(self.line_of(job)).is_some_and(takes_turns)
     }
 
     /// Whether a node gets room for such a job if nothing else starts there.
     pub(crate) fn can_make_room(&self, node: NodeId, demand: &Demand) -> bool {
-        let Some(node) = self.nodes.by_id(node).filter(|_| self.knows(SHARES_BY_RESOURCE)) else { return true };
+        let Some(node) = self.nodes.by_id(node).filter(|_| !self.replays_before(SHARES_BY_RESOURCE)) else {
+            return true;
+        };
         let running = node.held.values().filter_map(|job| self.jobs.get(job)?.stage.record());
         let mut ending = running.filter(|record| !record.runs_forever());
         let mut room = node.free.clone();
@@ -205,8 +210,9 @@ impl Hot {
 
     /// The resource of which such a job takes the largest part of the cluster. `None` if shares give it no reservation.
     fn dominant<'d>(&self, demand: &'d Demand) -> Option<Resource<'d>> {
-        let counts =
-            self.knows(SHARES_BY_RESOURCE) && !demand.calls_function() && !self.defect.is(Defect::LargeJobsStarve);
+        let counts = !self.replays_before(SHARES_BY_RESOURCE)
+            && !demand.calls_function()
+            && !self.defect.is(Defect::LargeJobsStarve);
         counts.then(|| largest(demand, |resource, needed| part(needed, self.nodes.capacity().of(resource))))
     }
 }

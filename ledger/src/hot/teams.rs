@@ -246,7 +246,7 @@ impl Hot {
         let own = (self.trust.teams().are_used() && !demand.calls_function()).then(|| self.rank_for(demand));
         let mut others = if own.is_some() { self.teams_due() } else { SmallVec::new() };
         others.retain(|team| *team != demand.team);
-        if !self.knows(SHARES_BY_RESOURCE) {
+        if self.replays_before(SHARES_BY_RESOURCE) {
             others.retain(|team| Some(self.account(*team).rank()) < own);
         }
         let heads = others.into_iter().flat_map(move |team| self.queue.heads_of(team).take(HEADS_SCANNED_MAX + 1));

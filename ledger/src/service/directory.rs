@@ -8,7 +8,6 @@ use crate::{
     ledger::Ledger,
     limits::STREAMS_DRAIN_SHORT,
     units::Millis,
-    version::CURRENT_DRAIN,
 };
 
 /// All services, as of one entry. It can be sent to nodes that hold no ledger.
@@ -33,7 +32,7 @@ pub struct ListedService {
     pub is_stopped: bool,
     /// Its instances that take requests.
     pub endpoints: Vec<Endpoint>,
-    /// How its instances drain, whichever version they were started for (R116). `None` while older nodes may read this.
+    /// How its instances drain, whichever version they were started for (R116). `None` only from a node whose ledger is not raised yet.
     #[serde(default)]
     pub draining: Option<Draining>,
 }
@@ -88,7 +87,7 @@ impl Ledger {
                 route: record.route().cloned(),
                 is_stopped: record.is_paused || (is_fixed && record.count == 0),
                 endpoints: service.endpoints(),
-                draining: (self.command_version() >= CURRENT_DRAIN).then(|| Draining::of(&record.target.policy)),
+                draining: Some(Draining::of(&record.target.policy)),
             }
         });
         Directory { version: self.directory_version(), services: listed.collect() }

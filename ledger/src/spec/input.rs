@@ -4,7 +4,7 @@ use quorla_api::{Constraint, FilesDigest, LabelRule};
 
 use super::JobSpec;
 
-/// The label of workers that understand calls with files (R60). It lacks the reserved prefix, which older replicas refuse.
+/// The label of workers that understand calls with files. Stored jobs name it, so it lacks the reserved prefix for good.
 pub const READS_FILES: &str = "quorla:reads-files";
 
 impl JobSpec {

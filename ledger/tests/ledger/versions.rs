@@ -99,16 +99,6 @@ fn named_codes_are_those_that_clients_report_once_all_nodes_know_that() {
 }
 
 #[test]
-fn a_submit_that_names_codes_means_what_the_newer_version_does() {
-    let mut world = World::new();
-    let mut spec = plain();
-    assert_eq!(Command::Submit(world.submission(spec.clone())).version_meant(), 1);
-    spec.retry.retryable_exit_codes = vec![75];
-    let submit = Command::Submit(world.submission(spec));
-    assert_eq!((codec::encode_command(&submit)[0], submit.version_meant()), (1, CODES_AS_REPORTED));
-}
-
-#[test]
 fn a_new_option_of_a_program_adds_bytes_only_to_the_jobs_that_set_it() {
     let mut with_option = plain();
     with_option.program.options.openai = true;

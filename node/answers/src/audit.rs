@@ -9,7 +9,7 @@ use std::{
 };
 
 use quorla_api::{AuditPage, AuditQuery, AuditReply, AuditRequest, ListOrder, ReadLevel, Reply, Request};
-use quorla_ledger::{Ledger, audit::AuditCommand, ids::Principal, version::RECORDS_PEOPLE};
+use quorla_ledger::{audit::AuditCommand, ids::Principal};
 use quorla_node_http::{
     ask,
     context::RequestContext,
@@ -79,8 +79,7 @@ impl AuditAnswers {
         if is_frequent && !self.introductions.is_due(caller.principal) {
             return false;
         }
-        let is_unknown = self.ledger.inspect(|ledger| ledger.name_of(caller.principal).is_none());
-        is_unknown && (matches!(request, Request::Audit(AuditRequest::Start)) || is_audited(&self.ledger))
+        self.ledger.inspect(|ledger| ledger.name_of(caller.principal).is_none())
     }
 
     /// If the ledger refuses the name, the caller is shown by its fingerprint.
@@ -88,11 +87,6 @@ impl AuditAnswers {
         let introduce = AuditCommand::Introduce { principal: caller.principal, name: caller.peer.name.clone() };
         self.ledger.propose(attempt, &introduce.into()).await.map(drop)
     }
-}
-
-/// Whether the audit log is started. Before that, its commands would prevent a downgrade to the first release.
-pub(super) fn is_audited(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(Ledger::command_version) >= RECORDS_PEOPLE
 }
 
 impl Introductions {

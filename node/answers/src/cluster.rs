@@ -7,9 +7,10 @@ pub(super) mod members;
 use std::{sync::Arc, time::Duration};
 
 use quorla_api::{
-    ClusterStatus, ContentHash, ContentHashQuery, ErrorBody, ErrorCode, Hello, Needs, PROTOCOL_VERSION,
-    PROTOCOL_VERSION_MIN, ReadLevel, Reply, Welcome,
+    ClusterStatus, ContentHash, ContentHashQuery, ErrorBody, ErrorCode, Hello, Needs, PROTOCOL_VERSION, ReadLevel,
+    Reply, Welcome,
     limits::{ADDRESSES_TOLD_MAX, WAIT_MS_MAX},
+    version::{OLDEST_RELEASE, OLDEST_VERSION},
 };
 use quorla_consensus::Status;
 use quorla_ledger::{Command, reply};
@@ -59,9 +60,12 @@ impl ClusterAnswers {
 
     pub(super) fn welcome(&self, caller: &Caller, scope: Scope, hello: &Hello) -> IndexedResult {
         // A newer client gets this node's protocol version, and either uses it or gives up.
-        if hello.version < PROTOCOL_VERSION_MIN {
-            let message = format!("greet the server: it speaks version {PROTOCOL_VERSION}, not {}", hello.version);
-            return Err(ErrorBody::new(ErrorCode::VersionUnsupported, message).hint("Upgrade the older side."));
+        if hello.version < u16::from(OLDEST_VERSION) {
+            let message =
+                format!("greet the server: this client is older than {OLDEST_RELEASE}, which the cluster needs");
+            return Err(
+                ErrorBody::new(ErrorCode::VersionUnsupported, message).hint("Upgrade the command line or library.")
+            );
         }
         let agent: String = hello.agent.chars().take(AGENT_CHARS_SHOWN).collect();
         tracing::debug!(agent, "client greeted");

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use futures::future::BoxFuture;
 use quorla_actors::leader_tasks::LeaderTask;
 use quorla_consensus::Consensus;
-use quorla_ledger::{Ledger, encryption::Fingerprint, version::ENCRYPTION};
+use quorla_ledger::{Ledger, encryption::Fingerprint};
 use quorla_node_base::identity::KeyId;
 
 use crate::{node::inspections::Inspections, parts::Parts};
@@ -31,10 +31,7 @@ impl KeyChange {
 
     /// A node that is down counts too: it may come back without the key.
     async fn is_due(&self) -> bool {
-        // R59: this must not be the first command of its version.
-        let is_possible =
-            |ledger: &Ledger| ledger.command_version() >= ENCRYPTION && ledger.encryption_key() != Some(self.wanted);
-        if !self.consensus.inspect(is_possible) {
+        if self.consensus.inspect(Ledger::encryption_key) == Some(self.wanted) {
             return false;
         }
         let said = self.inspections.all().await;

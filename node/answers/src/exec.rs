@@ -20,7 +20,6 @@ use quorla_ledger::{
     ids::{Fence, NodeId},
     record::{Course, JobRecord, JobState},
     reply::Refusal,
-    version::EXEC,
 };
 use quorla_node_base::clock::millis;
 use quorla_node_http::{
@@ -142,8 +141,7 @@ impl ExecAnswers {
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, message)
                 .hint("Name one of its steps. A function runs in its worker, which may be a job or an instance."));
         }
-        let older = self.ledger.inspect(|ledger| ledger.node_without(EXEC).map(|node| node.record().name.clone()));
-        older.map_or(Ok(()), |node| Err(Refusal::CommandIsTooNew { node }.to_error(attempted)))
+        Ok(())
     }
 
     /// Returns the id of the command, and its text for the audit log. `None` if the attempt has no process.

@@ -25,7 +25,6 @@ use quorla_ledger::{
     ids::{NodeKey, Principal, TeamId},
     team::{TeamQuota, TeamRefusal},
     units::{Bytes, Millis},
-    version::FILES,
 };
 use quorla_node_data::files::{Copies, Files, Holder, Survey, url};
 use quorla_node_network::trust::Trust;
@@ -130,7 +129,6 @@ impl FileAnswers {
     async fn offer_files(&self, scope: Scope, digest: FilesDigest, bytes: u64) -> ApiResult<Option<FileSet>> {
         let attempt = "upload files";
         let by = scope.principal;
-        self.require_files(attempt)?;
         if let Some(max) = self.files_bytes_max(by) {
             let view = self.ledger.consensus().read(quorla_consensus::ReadLevel::Linearizable).await;
             let view = view.map_err(|error| self.ledger.not_read(attempt, &error))?;
@@ -157,7 +155,6 @@ impl FileAnswers {
     fn admit_pieces(&self, scope: Scope, bytes: u64) -> ApiResult<()> {
         let attempt = "upload files";
         let by = scope.principal;
-        self.require_files(attempt)?;
         let limits = [self.files_bytes_max(by), self.team_files_bytes_max(scope.team)];
         let Some(max) = limits.into_iter().flatten().min() else { return Ok(()) };
         let mut all = self.uncommitted.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -178,14 +175,6 @@ impl FileAnswers {
 
     fn team_files_bytes_max(&self, team: TeamId) -> Option<u64> {
         self.ledger.inspect(|ledger| ledger.trust().teams().find(team)?.settings.quotas.files_bytes_max)
-    }
-
-    /// Refuses an upload before anything is sent to a node that does not know file sets.
-    fn require_files(&self, attempt: &str) -> ApiResult<()> {
-        let older = self.ledger.inspect(|ledger| ledger.node_without(FILES).map(|node| node.record().name.clone()));
-        let Some(node) = older else { return Ok(()) };
-        let message = format!("{attempt}: the node {node} runs a version without file sets");
-        Err(ErrorBody::new(ErrorCode::VersionUnsupported, message).hint("Upgrade all nodes first."))
     }
 
     async fn file_entries(&self, scope: Scope, query: EntriesQuery) -> ApiResult<EntryPage> {

@@ -5,9 +5,9 @@ mod http;
 use std::collections::BTreeMap;
 
 use quorla_api::{
-    ErrorBody, ErrorCode, FunctionDefaults, FunctionDescription, FunctionPage, FunctionQuery, FunctionReply,
-    FunctionRequest, FunctionSummary, FunctionVersion, FunctionView, FunctionsDescribed, FunctionsQuery, ReadLevel,
-    RemoveFunction, Reply, TeamId,
+    ErrorBody, ErrorCode, FunctionDescription, FunctionPage, FunctionQuery, FunctionReply, FunctionRequest,
+    FunctionSummary, FunctionVersion, FunctionView, FunctionsDescribed, FunctionsQuery, ReadLevel, RemoveFunction,
+    Reply, TeamId,
     limits::{FUNCTION_LABEL_PREFIX, FUNCTIONS_DESCRIBED_MAX, FUNCTIONS_LISTED_MAX},
 };
 use quorla_ledger::{
@@ -15,7 +15,6 @@ use quorla_ledger::{
     command::Command,
     function::{FunctionCommand, FunctionRecord},
     tables,
-    version::{DESCRIBED_FUNCTIONS, WORKER_SOURCES},
 };
 use quorla_node_http::front::Caller;
 
@@ -54,9 +53,10 @@ impl FunctionAnswers {
             FunctionRequest::Info(query) => self.function_info(scope, attempt, query).await?,
             FunctionRequest::Describe(functions) => {
                 let describe = async {
-                    let stored = is_old_instance(&self.ledger, caller)
-                        || self.describe_functions(scope, attempt, functions).await?;
-                    Ok(FunctionReply::Described(FunctionsDescribed { stored }))
+                    if !is_old_instance(&self.ledger, caller) {
+                        self.describe_functions(scope, attempt, functions).await?;
+                    }
+                    Ok(FunctionReply::Described(FunctionsDescribed { stored: true }))
                 };
                 self.ledger.applied_after(describe).await?
             }
@@ -70,13 +70,12 @@ impl FunctionAnswers {
         Ok((applied_index, Reply::Function(reply)))
     }
 
-    /// Returns whether they are stored.
     async fn describe_functions(
         &self,
         scope: Scope,
         attempt: &str,
         functions: Vec<FunctionDescription>,
-    ) -> ApiResult<bool> {
+    ) -> ApiResult<()> {
         bounded(attempt, &[("number of functions", functions.len(), FUNCTIONS_DESCRIBED_MAX)])
             .map_err(|error| error.hint("Describe them in several requests."))?;
         for function in &functions {
@@ -85,26 +84,20 @@ impl FunctionAnswers {
                 .map_err(|error| ErrorBody { message: format!("{attempt}: {}", error.message), ..error })?;
         }
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
-        // R59: libraries send descriptions by themselves. Only defaults are a feature that a user has asked for.
-        let has_defaults = functions.iter().any(|function| function.defaults != FunctionDefaults::default());
-        if !has_defaults && !keeps_functions(&self.ledger) {
-            return Ok(false);
-        }
         // Each start of a worker repeats its descriptions. R108: the ledger counts those without a version.
-        let counts = keeps_sources(&self.ledger);
         let mut changed: Vec<FunctionDescription> = Vec::new();
         for function in functions {
             // A later version in the list is stored again, so that it stays the newest.
             let follows_change = changed.iter().any(|earlier| earlier.name == function.name);
             let stored = reading.function(&function.name, function.version.as_deref())?;
-            let is_counted = counts && function.version.is_none();
+            let is_counted = function.version.is_none();
             let differs = stored.is_none_or(|stored| stored.function != function);
             changed.extend((is_counted || follows_change || differs).then_some(function));
         }
         if !changed.is_empty() {
             self.ledger.change(attempt, &Command::Function(FunctionCommand::Describe(scope.team, changed))).await?;
         }
-        Ok(true)
+        Ok(())
     }
 
     async fn list_functions(&self, scope: Scope, attempt: &str, query: FunctionsQuery) -> IndexedResult<FunctionReply> {
@@ -149,21 +142,6 @@ impl FunctionAnswers {
         }
         Ok((reading.applied_index(), FunctionReply::Info(Box::new(FunctionView { name, workers, versions }))))
     }
-}
-
-/// Whether the cluster uses the version that keeps descriptions, as far as this replica knows.
-pub(super) fn keeps_functions(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(|ledger| ledger.command_version() >= DESCRIBED_FUNCTIONS)
-}
-
-/// Whether the hashes of a worker's code belong to its registration.
-pub(super) fn keeps_sources(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(|ledger| ledger.command_version() >= WORKER_SOURCES)
-}
-
-/// Starts to keep descriptions. It is refused while a node has an older one.
-pub(super) async fn begin_to_keep_functions(ledger: &LedgerHandle, attempt: &str) -> ApiResult<()> {
-    ledger.change(attempt, &Command::Function(FunctionCommand::Describe(TeamId::DEFAULT, Vec::new()))).await.map(drop)
 }
 
 impl Reading {

@@ -13,12 +13,10 @@ use quorla_api::{
 };
 use quorla_file_sets::{Scan, SetPath};
 use quorla_ledger::{
-    Ledger,
     command::{Command, DefinitionCommand, Delivery},
     definition::{DefinitionRefusal, VersionRecord},
     files::Owner,
     reply::{Refusal, Reply},
-    version::FILES,
 };
 use quorla_node_base::clock::SystemClock;
 use quorla_node_data::files::Files;
@@ -27,9 +25,7 @@ use quorla_node_network::{
     trust::Trust,
 };
 
-use crate::{
-    handle::LedgerHandle, parts::Parts, result::ApiResult, scope::Scope, secret::secret_value, trace::keeps_traces,
-};
+use crate::{handle::LedgerHandle, parts::Parts, result::ApiResult, scope::Scope, secret::secret_value};
 
 pub(super) use notes::RecentNotes;
 
@@ -73,8 +69,7 @@ impl HookAnswers {
             true => tokio::task::spawn_blocking(verify).await.expect("verifying does not panic"),
             false => verify(),
         };
-        let is_refused = is_large && !self.takes_large_bodies();
-        match content.map(|content| if is_refused { Content::TooLarge } else { content }) {
+        match content {
             Err(why) => {
                 self.note_refused(team, request.name, SkipReason::SignatureIsWrong).await;
                 Ok(HookOutcome::Unverified(why))
@@ -85,7 +80,7 @@ impl HookAnswers {
                 Ok(HookOutcome::BodyIsTooLarge)
             }
             Ok(Content::Delivery { id, event }) => {
-                let trace = self.trace_of_sender(&request);
+                let trace = Self::trace_of_sender(&request);
                 let HookRequest { name, body, default_id, .. } = request;
                 let input = body.map(Payload::into_bytes).expect("a verified delivery has a body");
                 let id = id.or(Some(default_id));
@@ -108,13 +103,14 @@ impl HookAnswers {
     }
 
     /// As W3C requires, an invalid header counts as none.
-    fn trace_of_sender(&self, request: &HookRequest) -> Option<Lineage> {
+    fn trace_of_sender(request: &HookRequest) -> Option<Lineage> {
         let parent: Traceparent = request.headers.get(TRACEPARENT_HEADER)?.parse().ok()?;
-        keeps_traces(&self.ledger).then(|| parent.into())
+        Some(parent.into())
     }
 
     /// The current version of the definition that a request is for, and its team.
     async fn hooked_version(&self, request: &HookRequest) -> ApiResult<Option<(TeamId, VersionRecord)>> {
+        self.ledger.wait_for_raise(ATTEMPT).await?;
         let reading = self.ledger.read(Scope::NODE, ATTEMPT, ReadLevel::Linearizable).await?;
         let name = request.team.as_deref().unwrap_or(DEFAULT_TEAM);
         let Some(team) = self.ledger.inspect(|ledger| ledger.team_named(name)) else { return Ok(None) };
@@ -173,11 +169,6 @@ impl HookAnswers {
                 ErrorBody::new(ErrorCode::Internal, format!("{ATTEMPT}: the ledger answered {other:?}"))
             }),
         }
-    }
-
-    /// R59: a webhook must not be the request that makes a downgrade impossible.
-    fn takes_large_bodies(&self) -> bool {
-        self.ledger.inspect(Ledger::command_version) >= FILES
     }
 
     /// The set counts for the token that applied the definition, as the run does.

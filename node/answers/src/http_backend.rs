@@ -4,7 +4,6 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use quorla_api::{ErrorBody, ErrorCode, FollowQuery, Request, Response};
-use quorla_ledger::{Ledger, version::TRACES};
 use quorla_node_http::front::{Backend, Caller};
 use quorla_node_network::{
     endpoint::{ClientCredential, ClientPeer, EntryRequest, Refusal, Secret},
@@ -150,9 +149,6 @@ impl Backend for HttpBackend {
         if let Source::There(remote) = &self.source
             && remote.held().is_none()
         {
-            if self.source.inspect(Ledger::command_version) < TRACES {
-                request.drop_traceparent();
-            }
             let mut _url_turn = None;
             if let (ClientCredential::JobUrl(_), Request::Follow(FollowQuery { timeout_ms: wait_ms, .. })) =
                 (&caller.peer.shown, &mut request)

@@ -23,7 +23,6 @@ use quorla_ledger::{
     spec::{JobSpec, Restart},
     tables,
     units::Millis,
-    version::RECEIVERS_DECIDE,
 };
 use quorla_node_base::{clock::SystemClock, metrics, version};
 use quorla_node_network::trust::Trust;
@@ -113,13 +112,11 @@ impl Notifier {
             Err(failure) => Some(failure),
         };
         let retry_after_ms = failure.as_ref().and_then(|failure| failure.retry_after_ms);
-        // R59: a receiver's answer must not make a downgrade impossible.
-        let is_new = self.ledger.inspect(Ledger::command_version) >= RECEIVERS_DECIDE;
         let tried = NoteTry {
             job,
             number: pending.next_try(),
-            retry_after_ms: retry_after_ms.filter(|_| is_new),
-            is_final: is_new && failure.as_ref().is_some_and(|failure| failure.is_final),
+            retry_after_ms,
+            is_final: failure.as_ref().is_some_and(|failure| failure.is_final),
             failure: failure.map(|failure| failure.reason),
         };
         report(&tried);

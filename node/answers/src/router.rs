@@ -28,7 +28,7 @@ use crate::{
     event::EventAnswers,
     exec::ExecAnswers,
     files::FileAnswers,
-    function::{FunctionAnswers, keeps_functions},
+    function::FunctionAnswers,
     handle::LedgerHandle,
     hook::HookAnswers,
     job::{JobAnswers, JobChanges, JobViews, JobWaits, bulk::BulkAnswers, url::JobUrlAnswers},
@@ -333,13 +333,12 @@ impl RequestRouter {
             Box::pin(self.job_urls.admit(signed, Scope::of(&caller.peer), request)).await?;
         }
         permission::check(caller.peer.role, request)?;
+        if request.is_mutating() {
+            self.ledger.wait_for_raise(request.describe()).await?;
+        }
         let scope = scope_of(&self.ledger, caller, request).await?;
         confine(&self.ledger, caller, scope, request).await?;
         self.workers.limit_expired(caller, request)?;
-        if request.is_mutating() && !keeps_functions(&self.ledger) {
-            request.drop_explicit();
-            request.drop_traceparent();
-        }
         fill_in_queue(&self.ledger, caller, request);
         secret::hide::in_request(caller.peer.mask(), request)?;
         if self.audit.needs_introduction(caller, request) {

@@ -177,7 +177,6 @@ impl ServiceAnswers {
         name: &str,
         command: ServiceCommand,
     ) -> ApiResult<ServiceReply> {
-        // R59: a request that fails must not be the first command of its version.
         self.ledger.reach(attempt, ReadLevel::Linearizable).await?;
         self.inspect_service(scope, attempt, name, |_| ())?;
         let change = async {

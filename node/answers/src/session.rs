@@ -5,7 +5,6 @@
 //! never block submits. A malformed frame ends only its own stream.
 
 mod credit;
-mod older;
 mod relayed;
 
 use std::{
@@ -24,8 +23,9 @@ use futures::{
 };
 use quorla_actors::sessions::Conversation;
 use quorla_api::{
-    DefinitionReply, ErrorBody, ErrorCode, Network, PROTOCOL_VERSION_MIN, Reply, Request, Response,
+    ErrorBody, ErrorCode, Request, Response,
     codec::{CodecError, decode_body, encode_body_for},
+    version::OLDEST_VERSION,
 };
 use quorla_gateway::Limit;
 use quorla_node_base::{audit::Via, metrics};
@@ -185,7 +185,7 @@ impl<'d> Answerer<'d> {
             greeted: OnceLock::new(),
             credit,
             limit,
-            version: AtomicU16::new(PROTOCOL_VERSION_MIN),
+            version: AtomicU16::new(OLDEST_VERSION.into()),
             unconfirmed: None,
             confirmed: OnceLock::new(),
         }
@@ -228,7 +228,7 @@ impl<'d> Answerer<'d> {
 
     async fn answer(&self, admitted: AdmittedRequest) -> (u64, Encoded) {
         let version = self.version.load(Ordering::Relaxed);
-        let mut request = admitted.request.and_then(|request| older::checked(version, request));
+        let mut request = admitted.request;
         if let Some(certificate) = self.unconfirmed.filter(|_| self.confirmed.get().is_none())
             && let Ok(asked) = &request
             && let Err(refusal) = Box::pin(self.confirm(certificate, asked)).await
@@ -244,15 +244,9 @@ impl<'d> Answerer<'d> {
             request = Err(refusal);
         }
         let caller = self.greeted.get().unwrap_or(&self.caller);
-        let kept = match request.as_deref_mut().ok().and_then(|asked| older::partial_limits(version, asked)) {
-            Some(asked) => Box::pin(older::keep_newer_limits(self.router, caller, asked)).await,
-            None => Ok(()),
-        };
-        let body = match kept.and(request) {
-            Ok(request) => {
-                self.router.answer(caller, request, |response| encode(version, older::adapted(version, response))).await
-            }
-            Err(error) => encode(version, Response { applied_index: 0, outcome: Err(error) }),
+        let body = match request {
+            Ok(request) => self.router.answer(caller, request, |response| encode(version, &response)).await,
+            Err(error) => encode(version, &Response { applied_index: 0, outcome: Err(error) }),
         };
         (admitted.id, body)
     }
@@ -281,18 +275,8 @@ fn push(writer: &mut ReplyWriter, (id, body): (u64, Encoded)) -> Result<(), Clie
     writer.push(id, &body?)
 }
 
-fn encode(version: u16, mut response: Response) -> Encoded {
-    // Others cause these notes, so one that an older client can't read must not hide the whole history from it.
-    if let Ok(Reply::Definition(DefinitionReply::History(history))) = &mut response.outcome {
-        history.notes.retain(|note| encode_body_for(version, note).is_ok());
-    }
-    // A team's list gives this network to the jobs of older clients too. They see the nearest one that they know.
-    if let Ok(reply) = &mut response.outcome {
-        let is_unknown = |network: Network| network == Network::Cluster && encode_body_for(version, &network).is_err();
-        let jobs = crate::value::jobs_with(reply, |terms| is_unknown(terms.network));
-        jobs.into_iter().flat_map(|job| &mut job.terms).for_each(|terms| terms.network = Network::None);
-    }
-    encode_body_for(version, &response).or_else(|error| {
+fn encode(version: u16, response: &Response) -> Encoded {
+    encode_body_for(version, response).or_else(|error| {
         let outcome =
             Err(ErrorBody::new(ErrorCode::FrameTooLarge, format!("answer a request: {error}"))
                 .hint("Ask for fewer rows."));

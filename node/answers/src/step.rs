@@ -20,7 +20,6 @@ use quorla_ledger::{
     ids::Fence,
     reply::{self, Refusal},
     step::{Occasion, Requester, StepRecord},
-    version::CLEAN_UP,
 };
 use quorla_node_http::front::Caller;
 use quorla_node_network::trust::Trust;
@@ -100,8 +99,7 @@ impl StepAnswers {
 
     async fn await_steps(&self, attempt: &str, scope: Scope, awaited: AwaitSteps) -> IndexedResult<StepsAwaited> {
         let AwaitSteps { requester, fence, steps, any } = awaited;
-        // R59: until then, the job waits for all of them.
-        let any = any && steps.len() > 1 && uses_clean_up(&self.ledger);
+        let any = any && steps.len() > 1;
         self.check_may_suspend(attempt, scope, requester).await?;
         let requester = Requester { job: requester, fence: Fence(fence) };
         let command = Command::AwaitSteps(command::AwaitSteps { requester, steps, any });
@@ -150,11 +148,6 @@ impl StepAnswers {
         });
         Ok((applied_index, page.await?))
     }
-}
-
-/// R59: whether the cluster uses the version that has clean-up steps, fingerprints and shaped failures.
-pub(super) fn uses_clean_up(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(|ledger| ledger.command_version() >= CLEAN_UP)
 }
 
 pub(super) fn shown(reading: &Reading, number: u32, step: StepRecord) -> ApiResult<StepView> {

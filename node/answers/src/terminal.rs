@@ -21,7 +21,6 @@ use quorla_ledger::{
     audit::AuditCommand,
     ids::{Fence, JobId, NodeId},
     record::{Course, JobRecord},
-    version::KEYBOARD_AUDITED,
 };
 use quorla_node_base::{clock::millis, identity::KeyId};
 use quorla_node_http::{
@@ -218,18 +217,15 @@ impl TerminalAnswers {
         };
         let viewer = self.viewer(caller, keystrokes.viewer);
         let ask = |question| self.terminals.ask(host.key, question).map_err(|why| host.error(attempted, why));
-        // R59: in an upgraded cluster, the row must not be the first command of its version.
-        if self.ledger.inspect(Ledger::command_version) >= KEYBOARD_AUDITED {
-            let question =
-                TerminalQuestion::TypeUnlessTaking { fence, viewer: viewer.clone(), keystrokes: keystrokes.clone() };
-            let from = match ask(question).await? {
-                TerminalAnswer::Type(typed) => return Ok(typed),
-                TerminalAnswer::WouldTake { from } => from,
-                _ => return Err(refuse::unexpected(attempted)),
-            };
-            let take = AuditCommand::TakeKeyboard { by: caller.principal, team: record.team(), job: record.id, from };
-            self.ledger.change(attempted, &take.into()).await?;
-        }
+        let question =
+            TerminalQuestion::TypeUnlessTaking { fence, viewer: viewer.clone(), keystrokes: keystrokes.clone() };
+        let from = match ask(question).await? {
+            TerminalAnswer::Type(typed) => return Ok(typed),
+            TerminalAnswer::WouldTake { from } => from,
+            _ => return Err(refuse::unexpected(attempted)),
+        };
+        let take = AuditCommand::TakeKeyboard { by: caller.principal, team: record.team(), job: record.id, from };
+        self.ledger.change(attempted, &take.into()).await?;
         match ask(TerminalQuestion::Type { fence, viewer, keystrokes }).await? {
             TerminalAnswer::Type(typed) => Ok(typed),
             _ => Err(refuse::unexpected(attempted)),

@@ -14,7 +14,7 @@ use std::{
 use futures::future::BoxFuture;
 use quorla_actors::leader_tasks::LeaderTask;
 use quorla_api::{JobId, Lineage, MODEL_FUNCTION, ReadLevel, TraceView};
-use quorla_ledger::{Event, Ledger, ids::Fence, units::Millis, version::TRACES};
+use quorla_ledger::{Event, ids::Fence, units::Millis};
 use quorla_node_base::config::TRACE_ID;
 use quorla_traces::{ForgottenAttempt, TracedJob, Tracer};
 use tokio::time::{sleep, timeout};
@@ -93,10 +93,6 @@ impl SpanSender {
                     if looks > LOOKS_TO_SETTLE {
                         *self.led_at() = Some(now);
                     }
-                    // Not earlier, because a new cluster is just being founded.
-                    if looks == LOOKS_TO_SETTLE + 1 && !keeps_traces(&self.ledger) {
-                        tracing::warn!("jobs have no traces until `quorla cluster upgrade finish` has run");
-                    }
                 }
                 Err(error) => tracing::debug!(error = error.message, "spans were not built, and will be tried again"),
             }
@@ -126,9 +122,6 @@ impl SpanSender {
     async fn catch_up(&self, next_event: &mut Option<u64>) -> ApiResult<()> {
         let reading = self.ledger.read(Scope::NODE, ATTEMPT, ReadLevel::Stale).await?;
         let kept = reading.events_kept()?;
-        if !keeps_traces(&self.ledger) {
-            return Ok(());
-        }
         let oldest = kept.start.max(kept.end.saturating_sub(EVENTS_BEHIND_MAX));
         let mut next = match *next_event {
             Some(next) => next,
@@ -222,18 +215,13 @@ impl LeaderTask for SpanSender {
 }
 
 /// The trace of a job, if this node sends spans or the job's caller has named one.
-pub(super) fn trace_view(ledger: &LedgerHandle, about: &About, lineage: Option<Lineage>) -> Option<Box<TraceView>> {
+pub(super) fn trace_view(about: &About, lineage: Option<Lineage>) -> Option<Box<TraceView>> {
     let lineage = lineage?;
-    let sampler = about.tracer.as_ref().filter(|_| keeps_traces(ledger)).map(Tracer::sampler);
+    let sampler = about.tracer.as_ref().map(Tracer::sampler);
     let sampled = sampler.map(|sampler| sampler.samples(lineage)).or(lineage.caller.map(|(_, sampled)| sampled))?;
     let id = lineage.trace.to_string();
     let url = about.trace_url.as_ref().filter(|_| sampled).map(|url| url.replace(TRACE_ID, &id));
     Some(Box::new(TraceView { id, sampled, url }))
-}
-
-/// R59: whether the cluster uses the version in which jobs have traces.
-pub(super) fn keeps_traces(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(Ledger::command_version) >= TRACES
 }
 
 /// The trace of a job, task or array, if it is still kept.

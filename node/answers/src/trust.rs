@@ -25,7 +25,6 @@ use quorla_node_http::front::Caller;
 use quorla_node_network::trust::{Due, NodeProgress, Signed, Subject, Trust, TrustError, renewable};
 
 use crate::{
-    audit::is_audited,
     handle::LedgerHandle,
     parts::Parts,
     refuse::{self, bounded},
@@ -135,11 +134,7 @@ impl CertificateAnswers {
             return Ok((self.ledger.applied_index(), self.show_authority().await));
         };
         let root = root.root.id;
-        let abort = if is_audited(&self.ledger) {
-            AuditCommand::AbortRotation { by, root }.into()
-        } else {
-            Command::RemoveRoot { root }
-        };
+        let abort = AuditCommand::AbortRotation { by, root }.into();
         let (applied_index, removed) = self.ledger.write(attempt, &abort).await?;
         let reply::Reply::RootRemoved = removed else { return Err(refuse::unexpected(attempt)) };
         Ok((applied_index, self.show_authority().await))

@@ -129,7 +129,7 @@ pub(super) fn with_large_input(reply: &mut Reply) -> Vec<&mut JobView> {
 }
 
 /// The jobs in a reply whose terms pass this test.
-pub(super) fn jobs_with(reply: &mut Reply, test: impl Fn(&quorla_api::JobTerms) -> bool) -> Vec<&mut JobView> {
+fn jobs_with(reply: &mut Reply, test: impl Fn(&quorla_api::JobTerms) -> bool) -> Vec<&mut JobView> {
     let has_one = |job: &&mut JobView| job.terms.as_deref().is_some_and(&test);
     let job = match reply {
         Reply::Job(job) | Reply::Waited(job) => Some(&mut **job),

@@ -23,7 +23,7 @@ use quorla_actors::{
 use quorla_api::{
     Call, CallEnd, CallOutcome, CallOutput, CallProgress, ErrorBody, ErrorCode, OpenWorker, Payload, ReadLevel, Reply,
     ReportOutput, ReportWork, Request, RequestId, TakeWork, WorkOrder, WorkPage, WorkerView,
-    limits::{CALLS_KEPT_MAX, LABELS_MAX, PRINTED_BYTES_MAX, RESULT_BYTES_MAX, SLOTS_MAX, WORK_MS_MAX},
+    limits::{CALLS_KEPT_MAX, PRINTED_BYTES_MAX, RESULT_BYTES_MAX, SLOTS_MAX, VALUE_BYTES_MAX, WORK_MS_MAX},
 };
 use quorla_client::worker::Failure;
 use quorla_ledger::{
@@ -32,7 +32,6 @@ use quorla_ledger::{
     outcome::{AttemptEnd, Exit, Masked, Progress, Tail, Tails, Usage},
     record::NodeRecord,
     units::{Bytes, Millis},
-    version::{CALLS_WRITE, TELLS_OF_MASKING},
 };
 use quorla_node_data::output::Output;
 use quorla_node_http::front::Caller;
@@ -41,9 +40,8 @@ use tokio::time::{Instant, timeout};
 
 use crate::{
     About,
-    function::{begin_to_keep_functions, keeps_functions, keeps_sources},
     handle::{LedgerHandle, NO_LEADER, NO_LEADER_HINT},
-    job::failure::{self, ended_as_known},
+    job::failure,
     parts::Parts,
     refuse::bounded,
     result::{ApiResult, IndexedResult},
@@ -103,22 +101,12 @@ impl WorkerAnswers {
             return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Start several workers for more."));
         }
         let mut labels = function::registered(attempt, functions, labels)?;
-        if quorla_ledger::offers_several_versions(&labels) {
-            function::check_nodes_know_versions(&self.ledger, attempt)?;
-        }
-        // R59: libraries send this automatically, so it must not take a worker beyond the limit of older nodes.
-        if reads_files && (labels.len() != LABELS_MAX || keeps_functions(&self.ledger)) {
+        if reads_files {
             function::note_reads_files(&mut labels);
-        }
-        if labels.len() > LABELS_MAX && !keeps_functions(&self.ledger) {
-            // Older nodes count functions as labels.
-            begin_to_keep_functions(&self.ledger, attempt).await?;
         }
         let instance = instance_of(&self.ledger, caller);
         // All instances run the same program, and in a sandbox even their process ids are the same.
         let name = instance.map_or_else(|| name.clone(), |instance| format!("{name}:{}", instance.job.short()));
-        // R59: libraries send these automatically too.
-        let sources = sources.filter(|_| keeps_sources(&self.ledger));
         let Scope { principal: Principal(owner), team, .. } = scope;
         let opening = Opening { id: worker.as_u128(), owner, team, name, slots, labels, instance, sources };
         let session = self.workers.open(opening).await.map_err(|error| not_opened(&self.ledger, attempt, &error))?;
@@ -178,17 +166,12 @@ impl WorkerAnswers {
         let key = NodeKey::of_worker(worker.as_u128(), &principal);
         let session = self.worker_session(principal, worker);
         self.note_progress(&key, session.as_deref(), progress);
-        // Older nodes can't read it in a command.
-        let is_known = || self.ledger.inspect(|ledger| ledger.node_without(CALLS_WRITE).is_none());
         let ends = ends.into_iter().map(|mut end| {
             let masked = caller.peer.mask().map_or(Masked::NOTHING, |mask| secret::hide::in_end(mask, &mut end));
-            let mut ended = ended_as_known(&self.ledger, end);
-            if masked != Masked::NOTHING && self.ledger.inspect(|ledger| ledger.command_version() >= TELLS_OF_MASKING) {
-                ended.end.masked = masked;
-            }
+            let mut ended = ended(end, VALUE_BYTES_MAX);
+            ended.end.masked = masked;
             let written = stream::StreamKey { worker: key, fence: ended.fence };
-            let has_output = self.streams.reported(written, ended.end.exit == Exit::GivenUp);
-            ended.end.has_output = has_output && is_known();
+            ended.end.has_output = self.streams.reported(written, ended.end.exit == Exit::GivenUp);
             ended
         });
         let ends: Vec<CallEnded> = ends.collect();

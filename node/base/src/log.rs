@@ -100,7 +100,7 @@ pub fn start(whole: &Config) -> Result<Vec<LogFile>, LogError> {
     };
     // Only `audit.level` decides which audit lines are written.
     let in_log = if audit_file.is_some() { LevelFilter::OFF } else { LevelFilter::INFO };
-    let filter = without_noise(with_moved_targets(&filter)).with_target(audit::TARGET, in_log);
+    let filter = without_noise(filter).with_target(audit::TARGET, in_log);
     let mut layers = vec![layer(config.format, to, style).with_filter(filter).boxed()];
     layers.extend(audit_file.clone().map(audit_layer));
     tracing_subscriber::registry().with(layers).try_init()?;
@@ -113,36 +113,6 @@ fn audit_layer(file: LogFile) -> Box<dyn Layer<Registry> + Send + Sync> {
     let json = fmt::layer().json().flatten_event(true).with_current_span(false).with_span_list(false);
     let json = json.with_level(false).with_target(false).with_writer(move || file.current()).log_internal_errors(true);
     json.with_filter(Targets::new().with_target(audit::TARGET, LevelFilter::INFO)).boxed()
-}
-
-/// The paths of modules in release 0.3, and where they are now. Filters name them, so configurations depend on them.
-const MOVED: [(&str, &str); 12] = [
-    ("quorla_actors::output", "quorla_output_store"),
-    ("quorla_actors::process", "quorla_processes"),
-    ("quorla_archive", "quorla_job_archive"),
-    ("quorla_files", "quorla_file_sets"),
-    ("quorla_node::", "quorla_node_answers::"),
-    ("quorla_node::", "quorla_node_base::"),
-    ("quorla_node::", "quorla_node_data::"),
-    ("quorla_node::", "quorla_node_http::"),
-    ("quorla_node::", "quorla_node_network::"),
-    ("quorla_node::answer", "quorla_node_answers"),
-    ("quorla_node::http", "quorla_node_http"),
-    ("quorla_store", "quorla_file_store"),
-];
-
-/// Extends each directive to the modules that it selected before they moved.
-fn with_moved_targets(filter: &Targets) -> Targets {
-    let mut directives: Vec<(&str, LevelFilter)> = filter.iter().collect();
-    // A later directive for the same target wins, so the more specific ones come last.
-    directives.sort_by_key(|(target, _)| target.len());
-    let moved = directives.into_iter().flat_map(|(target, level)| {
-        MOVED.iter().filter_map(move |(old, new)| match target.strip_prefix(old) {
-            Some(rest) => Some((format!("{new}{rest}"), level)),
-            None => (old.starts_with(target) && !new.starts_with(target)).then(|| ((*new).to_owned(), level)),
-        })
-    });
-    filter.clone().with_targets(moved).with_targets(filter.clone())
 }
 
 /// Verbose libraries, and the level that they log at unless the filter names them.
@@ -196,7 +166,7 @@ mod tests {
     use tracing_subscriber::fmt::writer::BoxMakeWriter;
     use tracing_subscriber::layer::SubscriberExt;
 
-    use super::{LogFile, LogFormat, Style, layer, with_moved_targets, without_noise};
+    use super::{LogFile, LogFormat, Style, layer, without_noise};
 
     /// Where a test's lines go.
     #[derive(Clone, Default)]
@@ -275,25 +245,6 @@ mod tests {
         for (filter, is_heard) in [("info", false), ("debug", true), ("info,openraft=error", true)] {
             let filter = without_noise(filter.parse().unwrap());
             assert_eq!(filter.would_enable("openraft::raft::raft_inner", &Level::ERROR), is_heard, "{filter}");
-        }
-    }
-
-    #[test]
-    fn filters_of_earlier_releases_select_the_modules_that_moved() {
-        for (filter, target, is_selected) in [
-            ("quorla_node=debug", "quorla_node_network::gossip", true),
-            ("quorla_node=debug", "quorla_node_answers::job", true),
-            ("quorla_node::gossip=debug", "quorla_node_network::gossip::member_list", true),
-            ("quorla_node::gossip=debug", "quorla_node_network::trust", false),
-            ("quorla_node::answer::job=debug", "quorla_node_answers::job::submit", true),
-            ("quorla_actors=debug", "quorla_processes::warden", true),
-            ("quorla_actors=debug,quorla_actors::process=warn", "quorla_processes::warden", false),
-            ("quorla_actors=warn,quorla_processes=debug", "quorla_processes::warden", true),
-            ("quorla_node=warn,quorla_node_http=debug", "quorla_node_http::server", true),
-            ("quorla_store=debug", "quorla_file_store::disk", true),
-        ] {
-            let extended = with_moved_targets(&filter.parse().unwrap());
-            assert_eq!(extended.would_enable(target, &Level::DEBUG), is_selected, "{filter}: {target}");
         }
     }
 

@@ -1,7 +1,7 @@
 //! The version of this program, and the versions of protocols and formats that it supports.
 //!
-//! It works with the nodes, clients and data of every earlier release, so no version is ever removed. Two nodes choose the
-//! newest protocol that both speak, and a new kind of command is refused until all nodes know it (R8).
+//! It works with nodes and clients from [`quorla_api::version::OLDEST_VERSION`] on, and with the data of every release. Two nodes
+//! choose the newest protocol that both speak, and a new kind of command is refused until all nodes know it (R8).
 
 use quorla_ledger::Defect;
 

@@ -15,7 +15,10 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use quorla_api::{ErrorBody, ErrorCode};
+use quorla_api::{
+    ErrorBody, ErrorCode,
+    version::{OLDEST_RELEASE, is_too_old},
+};
 use quorla_client::Token;
 use quorla_ledger::token::TokenRole;
 use quorla_node_base::{
@@ -56,7 +59,9 @@ pub(super) async fn admit(State(gateway): State<ApiState>, mut request: Request,
     let token = token(request.headers(), is_read);
     let is_of_worker = request.uri().path().starts_with(WORKERS);
     let team = team::take(&mut request);
+    let library = check_library(request.headers());
     let asked = async {
+        library?;
         let token = token.inspect_err(|problem| problem.audit_login(&Via::Direct(HTTP, Some(from))))?;
         let caller = identify(&gateway, &token, HTTP, from, is_of_worker).await?;
         placed(gateway, caller.in_team(team?.as_deref()))
@@ -69,6 +74,15 @@ pub(super) async fn admit(State(gateway): State<ApiState>, mut request: Request,
         }
         Err(problem) => challenged(problem.into_response(), is_read),
     }
+}
+
+/// R60: refuses a Python library that is too old. No other client of HTTP names its release.
+fn check_library(headers: &HeaderMap) -> Result<(), Problem> {
+    let release = headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()?.strip_prefix("quorla-python/"));
+    let Some(release) = release.filter(|release| is_too_old(release)) else { return Ok(()) };
+    let message =
+        format!("answer a request: the library {release} is older than {OLDEST_RELEASE}, which the cluster needs");
+    Err(ErrorBody::new(ErrorCode::VersionUnsupported, message).hint("Upgrade the library.").into())
 }
 
 pub(super) fn address_of(request: &Extensions) -> IpAddr {

@@ -24,7 +24,6 @@ use quorla_ledger::{
     reply::Reply,
     tables::Table,
     units::Millis,
-    version::ZONES,
 };
 use quorla_node_base::tasks::Tasks;
 use quorla_platform::{
@@ -212,10 +211,9 @@ fn with_zones(mut members: Members, consensus: &Consensus, label: Option<&str>, 
     let zones = consensus.inspect(|ledger| {
         let others = members.learners.values().chain(&asking).filter(|key| Drawbacks::of(ledger, key).are_none());
         let zone = |key: &NodeKey| Some((*key, ledger.node_by_key(key)?.labels().get(label)?.clone()));
-        // R59
-        (ledger.command_version() >= ZONES).then(|| members.voters.values().chain(others).filter_map(zone).collect())
+        members.voters.values().chain(others).filter_map(zone).collect()
     });
-    members.zones = zones.unwrap_or_default();
+    members.zones = zones;
     members
 }
 
@@ -293,9 +291,11 @@ async fn follow(consensus: Consensus, leadership: watch::Sender<Leadership>, may
         let known = *leadership.borrow();
         let leads_already = known.term == seen.term && known.leader == Leader::Here;
         let may_begin = *may_begin.borrow();
+        // R59: no work is planned under a version that is not supported.
+        let is_raised = || !consensus.inspect(Ledger::needs_raise);
         let now = if !leads {
             seen
-        } else if leads_already || may_begin && leads_in(&consensus, seen.term).await {
+        } else if leads_already || may_begin && leads_in(&consensus, seen.term).await && is_raised() {
             Leadership { leader: Leader::Here, ..seen }
         } else {
             seen

@@ -33,7 +33,7 @@ use quorla_node_network::{
 use quorla_platform::transport::Channel;
 use tokio::sync::watch;
 
-use super::{membership_check::MembershipCheck, network::Network, report::StatusReporter};
+use super::{membership_check::MembershipCheck, network::Network, raise, report::StatusReporter};
 
 /// The pause before a failed catch-up read is retried.
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(250);
@@ -125,6 +125,8 @@ impl NodeCore {
         {
             self.tasks.supervise("takeover lookout", lookout.run());
         }
+        let raising = raise::run(consensus.clone(), network.member_list.members(), network.own.key);
+        self.tasks.supervise_finite("raise of the ledger", raising);
         let (caught_up, is_current) = watch::channel(false);
         self.tasks.supervise_finite("ledger catch-up", catch_up(consensus.clone(), caught_up));
         self.holding.send_replace(Some(LocalLedger { storage, consensus, router, is_current: is_current.clone() }));

@@ -44,7 +44,7 @@ impl Network {
             voters: config.cluster.voters,
         });
         let mut command = encode_command(&command);
-        // R59: a new cluster has no older version to go back to, so it uses this one from the start.
+        // R59: a new cluster uses the newest version from the start.
         raise_version(&mut command, COMMAND_VERSION);
         consensus.found(command).await.map_err(|error| failed(error.to_string()))?;
         // With a key, it is encrypted before it takes any data.

@@ -136,7 +136,6 @@ pub(super) fn actor_settings(
             name: config.node.name.clone(),
             pool_token: credentials.own.pool_token,
             capacity: capacity(config),
-            counted_are_configured: !config.resources.counted_resources.is_empty(),
             labels,
             command_version: version::build().command_version(),
             lease,

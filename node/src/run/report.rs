@@ -19,6 +19,8 @@ use quorla_node_network::{
 };
 use tokio::sync::watch;
 
+use super::raise;
+
 /// A larger skew of a voter's clock causes a warning (R7).
 const CLOCK_SKEW_MS_MAX: u64 = REQUEST_AHEAD_MAX.0;
 
@@ -84,7 +86,7 @@ impl StatusReporter {
 
     fn not_ready(&self, status: &Status, members: &[Member]) -> Option<String> {
         let reason = match (status.recovered, &status.leader) {
-            (true, Some(_)) => return None,
+            (true, Some(_)) => return raise::why_not_ready(self.source.held()?.inspect(Ledger::needs_raise), members),
             (true, None) => "knows no leader",
             (false, _) => "replays the log",
         };

@@ -67,7 +67,9 @@ pub(crate) async fn founded(rig: &Rig, network: &MemoryNetwork, directory: &Path
     let consensus = start(network, key, &directory.join("n1"), identity(rig, storage, FOUNDING_RAFT_ID)).await;
     let root = Custody::beside(&rig.cluster.nodes[0].files).founding(&rig.node(0).ca[0]).unwrap().unwrap().root;
     let founding = FoundCluster { cluster, root, admin: None, node: NodeKey(key), storage, voters: 3 };
-    consensus.found(encode_command(&Command::FoundCluster(founding))).await.unwrap();
+    let mut founding = encode_command(&Command::FoundCluster(founding));
+    quorla_ledger::codec::raise_version(&mut founding, quorla_ledger::command::COMMAND_VERSION);
+    consensus.found(founding).await.unwrap();
     consensus
 }
 

@@ -85,7 +85,9 @@ async fn node(network: &MemoryNetwork, number: u8, path: &Path, founder: Option<
     if founder.is_none() {
         let root = NewRoot { id: RootId([1; 32]), certificate: Vec::new(), cross: None, wrapped_key: Vec::new() };
         let found = FoundCluster { cluster: CLUSTER, root, admin: None, node: NodeKey(key), storage, voters: 3 };
-        assert_eq!(consensus.found(encode_command(&Command::FoundCluster(found))).await.unwrap(), Reply::Founded);
+        let mut found = encode_command(&Command::FoundCluster(found));
+        quorla_ledger::codec::raise_version(&mut found, COMMAND_VERSION);
+        assert_eq!(consensus.found(found).await.unwrap(), Reply::Founded);
     }
     let replica = Arc::new(ConsensusReplica::new(consensus.clone(), transport, clock));
     let kind = Scripted::default();
@@ -121,7 +123,6 @@ fn actor_settings(number: u8) -> Settings {
         key: NodeKey([number; 32]),
         name: format!("node-{number}"),
         capacity: Resources { cpu: MilliCpu(1_000), memory: Bytes(1_000), slots: 1, ..Resources::default() },
-        counted_are_configured: false,
         labels: BTreeMap::new(),
         command_version: COMMAND_VERSION,
         lease: LeaseTerms::default(),

@@ -244,7 +244,6 @@ async fn start_actors(rig: &Rig, consensus: &Consensus, transport: &QuicTranspor
         key: NodeKey(rig.key(0).0),
         name: "n1".to_owned(),
         capacity: Resources { slots: 1, ..Resources::default() },
-        counted_are_configured: false,
         labels: BTreeMap::new(),
         command_version: COMMAND_VERSION,
         lease: quorla_actors::lease::LeaseTerms::default(),
@@ -291,6 +290,17 @@ async fn open(site: &Site, caller: &Caller) -> RequestId {
     };
     assert!(page.orders.is_empty() && page.lease_ms > 0 && !page.closing, "{page:?}");
     worker
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_before_the_oldest_version_is_refused_at_its_greeting() {
+    let site = Site::start().await;
+    let me = caller(1);
+    let oldest = u16::from(quorla_api::version::OLDEST_VERSION);
+    let hello = |version| Request::Hello(quorla_api::Hello { version, agent: "test".to_owned(), team: None });
+    let refused = site.ask(&me, hello(oldest - 1)).await.unwrap_err();
+    assert!(refused.code == ErrorCode::VersionUnsupported && refused.message.contains("older than 0.4.0"), "{refused}");
+    assert!(matches!(site.ask(&me, hello(oldest)).await, Ok(Reply::Welcome(_))));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -26,7 +26,7 @@ pub struct Minute {
     pub refused: u64,
     /// With a higher status.
     pub failed: u64,
-    /// How long they took to begin. Empty from a node of release 0.3.
+    /// How long they took to begin.
     #[serde(default)]
     pub latencies: Latencies,
 }

@@ -5,11 +5,10 @@
 use std::time::Duration;
 
 use quorla_api::{ErrorBody, FilesDigest};
+use quorla_ledger::Tables as _;
 use quorla_ledger::files::{FilesCommand, FilesHead, Needs, SetRecord, decode};
 use quorla_ledger::tables::Table;
 use quorla_ledger::units::{Bytes, Millis};
-use quorla_ledger::version::BACKUP_NOTES;
-use quorla_ledger::{Ledger, Tables as _};
 use tokio::time::{Instant, sleep_until};
 
 use crate::cluster::View;
@@ -32,13 +31,13 @@ pub enum Holder {
     Schedule,
     /// The one that has drawn this number.
     Backup(u64),
-    /// One of an older program. It can't end its hold.
+    /// One that has given no number. It can't end its hold.
     Unknown,
 }
 
 impl Store {
     /// R74: lets no set expire for two minutes, or ends that. Returns whether the cluster has ever had a set. If it has not,
-    /// nothing is proposed (R59).
+    /// nothing is proposed.
     ///
     /// # Errors
     /// When there is no majority.
@@ -50,10 +49,8 @@ impl Store {
         let span = if holds { HOLD } else { Millis(0) };
         let command = match holder {
             Holder::Schedule => FilesCommand::HoldForSchedule(span),
-            Holder::Backup(backup) if Ledger::command_version_of(&view) >= Some(BACKUP_NOTES) => {
-                FilesCommand::HoldForBackup(backup, span)
-            }
-            Holder::Backup(_) | Holder::Unknown => FilesCommand::Hold(span),
+            Holder::Backup(backup) => FilesCommand::HoldForBackup(backup, span),
+            Holder::Unknown => FilesCommand::Hold(span),
         };
         self.change("keep files for a backup", command).await.map(|_| true)
     }

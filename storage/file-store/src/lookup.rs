@@ -10,7 +10,6 @@ use quorla_ledger::array::{ArrayProgress, ArrayRecord, task_record};
 use quorla_ledger::files::{FilesRefusal, NameRecord, OutputRecord, Owner, SetRecord, decode, team_of_job};
 use quorla_ledger::ids::{Fence, JobId, TeamId};
 use quorla_ledger::record::{JobRecord, JobState, MetaRecord};
-use quorla_ledger::version::FILES_ACCOUNTED;
 use quorla_ledger::{Records as _, Refusal, tables};
 
 use crate::cluster::View;
@@ -261,11 +260,8 @@ fn sets_of(view: &View, job: JobId) -> Result<(Vec<FilesDigest>, Option<Shortfal
              For a run, name a step: RUN/STEP. For a workspace, use its name.",
         ));
     }
-    // An older node that has asked could not read the answer.
-    let is_understood =
-        read(&tables::META).is_some_and(|meta| decode::<MetaRecord>(&meta).command_version >= FILES_ACCOUNTED);
     let falls_short = shortfall.not_succeeded > 0 || shortfall.with_warnings > 0;
-    Ok((sets.into_iter().collect(), (is_understood && falls_short).then_some(shortfall)))
+    Ok((sets.into_iter().collect(), falls_short.then_some(shortfall)))
 }
 
 /// A retry has only the tasks that it repeats. This counts those of the first array that is still kept.

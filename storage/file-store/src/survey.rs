@@ -130,7 +130,6 @@ impl Store {
                 if !self.report(peer).await.is_ok_and(|report| sets_missing <= report.sets_missing) {
                     return false;
                 }
-                // Older versions tell only the count.
                 if let (Ok(new), Ok(old)) = (self.lacking(successor).await, self.lacking(peer).await)
                     && !new.is_subset(&old)
                 {

@@ -37,6 +37,35 @@ async fn apply_and_remove_warn_of_what_a_definition_needs() {
 }
 
 #[tokio::test]
+async fn an_old_python_library_is_refused_and_the_upgrade_check_names_the_service_that_has_it() {
+    let trial = Trial::start(with_gateways(1)).await;
+    let address = trial.cluster.nodes()[0].ready().unwrap().http.clone();
+    let ask = async |release: &str| {
+        let agent = format!("user-agent: quorla-python/{release}\r\n");
+        quorla_tests::http::fetch_with(&address, "/v1/jobs", &agent).await.unwrap()
+    };
+    assert!(ask("0.3.0").await.body.contains("the library 0.3.0 is older than 0.4.0"));
+    assert_eq!(ask("0.4.0").await.status, 401, "it only lacks a token");
+
+    let user = User::of(&trial);
+    let project = user.directory.path().join("project");
+    std::fs::create_dir_all(project.join("vendor/quorla")).unwrap();
+    let app = "name = 'app'\ncommand = ['sleep', '600']\nfiles = ['./project']\nupdate = { watch = '0s' }";
+    for (version, release, is_safe) in [(1, "0.3.0", false), (2, "0.4.0", true)] {
+        std::fs::write(project.join("vendor/quorla/version.py"), format!("VERSION = \"{release}\"\n")).unwrap();
+        user.applies(0, &[app.to_owned()], &[]).await;
+        has_version(&trial.client, version).await;
+        // The check is that of a newer program.
+        let mut check = user.shell.run(&["cluster", "upgrade", "check"]);
+        let checked = check.env("QUORLA_PLAYS_NEXT_VERSION", "1").output().await.unwrap();
+        let names_it =
+            String::from_utf8_lossy(&checked.stderr).contains("version 1 of the service app has the library 0.3.0");
+        assert_eq!((checked.status.success(), names_it), (is_safe, !is_safe), "{checked:?}");
+    }
+    trial.stop().await;
+}
+
+#[tokio::test]
 async fn a_changed_set_or_secret_updates_a_service_and_a_bad_one_is_rolled_back_once() {
     let trial = Trial::start(with_gateways(1)).await;
     let client = &trial.client;

@@ -12,8 +12,6 @@ use quorla_processes::agent::Workspace;
 
 /// Begins the line that [`conclude`] adds to the tail of stderr.
 const NOT_SAVED: &str = "quorla: its files could not be saved: ";
-/// Begins the line that [`for_older_nodes`] adds there.
-const WARNED: &str = "quorla: warning about its files: ";
 const UP_TO_DATE: &str = "make has built nothing. File sets have no times, so it can't see that a source is newer than a file \
     that was built before the upload; leave such files out, or run make -B";
 
@@ -168,27 +166,10 @@ pub(super) fn make_warning(options: &ProgramOptions, tails: &Tails) -> Option<St
     (is_idle && !options.files.is_empty() && options.files_from.is_empty()).then(|| UP_TO_DATE.to_owned())
 }
 
-/// Takes out of an end what nodes of 0.3.0 can't record. The warnings go to the tail of stderr instead.
-pub(crate) fn for_older_nodes(end: &mut AttemptEnd, tails: &mut Tails) {
-    let Some(saved) = &mut end.saved else { return };
-    saved.removed = None;
-    let warnings = std::mem::take(&mut saved.warnings);
-    if warnings.is_empty() {
-        return;
-    }
-    tracing::warn!(?warnings, "an attempt has warnings about its files");
-    if saved.files.is_some() {
-        tails.stderr.bytes.extend(format!("{WARNED}{}\n", warnings.join("; ")).bytes());
-    } else {
-        end.saved = None;
-    }
-}
-
 /// Takes the line out of the tails that says what an attempt has not saved. The recorded output had ended by then.
 pub fn take_not_saved(tails: &mut Tails) -> Option<Vec<u8>> {
     let stderr = &mut tails.stderr.bytes;
-    let find = |start: &str| stderr.windows(start.len()).rposition(|text| text == start.as_bytes());
-    let at = find(NOT_SAVED).max(find(WARNED))?;
+    let at = stderr.windows(NOT_SAVED.len()).rposition(|text| text == NOT_SAVED.as_bytes())?;
     (!stderr[at..stderr.len() - 1].contains(&b'\n')).then(|| stderr.split_off(at))
 }
 
@@ -218,16 +199,5 @@ mod tests {
             assert!(tails.stderr.bytes.is_empty());
             assert_eq!((end.exit, end.saved.is_some()), (expected, is_saved));
         }
-    }
-
-    #[test]
-    fn beside_older_nodes_a_warning_ends_the_output() {
-        let files = Saved { files: Some(FilesDigest([7; 32])), ..Saved::default() };
-        let saved = Saved { removed: files.files, warnings: vec!["not saved: p".to_owned()], ..files.clone() };
-        let mut end = AttemptEnd { saved: Some(Box::new(saved)), ..AttemptEnd::new(Exit::Code(0), Usage::default()) };
-        let mut tails = Tails::default();
-        for_older_nodes(&mut end, &mut tails);
-        assert_eq!(end.saved.as_deref(), Some(&files));
-        assert!(take_not_saved(&mut tails).unwrap().ends_with(b"not saved: p\n"));
     }
 }

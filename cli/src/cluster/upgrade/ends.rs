@@ -1,6 +1,6 @@
 //! What the restart of a node would end: its sessions and long-running jobs. Processes never outlive their node (R17).
 
-use quorla_client::{Client, ClusterStatus, SessionView, limits::SLOTS_MAX, words::who};
+use quorla_client::{Client, SessionView, limits::SLOTS_MAX, words::who};
 
 use crate::fault::Fault;
 use crate::output::span;
@@ -9,9 +9,8 @@ use crate::output::span;
 const LONG_MS: u64 = 60_000;
 
 /// One line for each.
-pub(super) async fn on_node(client: &Client, name: &str, status: &ClusterStatus) -> Result<Vec<String>, Fault> {
-    let has_sessions = status.needs.command_version >= quorla_client::version::SESSIONS;
-    let mut sessions = if has_sessions { client.sessions().await?.sessions } else { Vec::new() };
+pub(super) async fn on_node(client: &Client, name: &str) -> Result<Vec<String>, Fault> {
+    let mut sessions = client.sessions().await?.sessions;
     sessions.retain(|session| session.node.as_deref() == Some(name));
     let mut ends: Vec<String> = sessions.iter().map(of_session).collect();
     for job in client.node_page(name, None, Some(SLOTS_MAX)).await?.running {

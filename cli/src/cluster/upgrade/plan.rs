@@ -1,5 +1,6 @@
 //! Computes the upgrade plan from the cluster's status and the version of this program. Pure.
 
+use quorla_client::version::{OLDEST_RELEASE, OLDEST_VERSION};
 use quorla_client::{ClusterStatus, MemberView, MembersView, NodeDisk, NodeRole, NodeView};
 use serde::Serialize;
 
@@ -101,6 +102,11 @@ fn against(status: &ClusterStatus, view: &MembersView, build: &Build) -> Vec<Str
             status.needs.command_version
         ));
     }
+    // Those that are gone count too: the leader may still be one that waits for them before it raises the ledger.
+    let is_too_old = |node: &&NodeView| node.command_version.is_some_and(|known| known < OLDEST_VERSION);
+    for node in status.nodes.iter().filter(is_too_old).filter(|_| status.needs.command_version < OLDEST_VERSION) {
+        against.push(format!("{} is older than {OLDEST_RELEASE}: upgrade it to that release, or remove it", node.name));
+    }
     if build.data_format < status.needs.data_format {
         against.push("the nodes' data directories are of a newer format than this program reads".to_owned());
     }
@@ -149,7 +155,10 @@ fn lasting(status: &ClusterStatus, build: &Build) -> Vec<String> {
             build.data_format
         ));
     }
-    if build.command_version > status.needs.command_version {
+    if status.needs.command_version < OLDEST_VERSION {
+        lasting.push(format!("the first start of this program finishes the upgrade to {OLDEST_RELEASE}"));
+    }
+    if build.command_version > status.needs.command_version.max(OLDEST_VERSION) {
         lasting.push(
             "new features can be used once every node runs this program; after their first use no node can go back"
                 .to_owned(),
@@ -189,7 +198,7 @@ mod tests {
             content_hash: None,
             jobs_live: 0,
             nodes,
-            needs: Needs { command_version: 1, data_format: 5 },
+            needs: Needs { command_version: OLDEST_VERSION, data_format: 5 },
             takeover: None,
             encryption_key: None,
         }
@@ -218,7 +227,7 @@ mod tests {
     }
 
     fn build(program: &str) -> Build {
-        Build { program: program.to_owned(), command_version: 1, data_format: 5 }
+        Build { program: program.to_owned(), command_version: OLDEST_VERSION, data_format: 5 }
     }
 
     #[test]
@@ -245,7 +254,7 @@ mod tests {
             (|_, view| view.members[1].lag = Some(LAG_MAX + 1), "no majority"),
             (|_, view| view.members[2].stalled_ms = Some(9_000), "no majority"),
             (|status, _| status.nodes[3].disk = NodeDisk::Low, "disk of n4"),
-            (|status, _| status.needs.command_version = 2, "can't go back"),
+            (|status, _| status.needs.command_version = OLDEST_VERSION + 1, "can't go back"),
         ];
         for (trouble, words) in troubles {
             let mut troubled = cluster(["1"; 4]);
@@ -259,9 +268,22 @@ mod tests {
 
     #[test]
     fn what_can_not_be_undone_is_said_before() {
-        let newer = Build { command_version: 2, data_format: 6, ..build("2") };
+        let newer = Build { command_version: OLDEST_VERSION + 1, data_format: 6, ..build("2") };
         assert_eq!(Plan::of(&cluster(["1"; 4]), &members(), &newer).lasting.len(), 2);
         assert_eq!(Plan::of(&cluster(["1"; 4]), &members(), &build("2")).lasting, Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_node_before_the_oldest_release_is_named_even_if_it_is_gone() {
+        let mut unfinished = cluster(["1"; 4]);
+        unfinished.needs.command_version = OLDEST_VERSION - 1;
+        let plan = Plan::of(&unfinished, &members(), &build("2"));
+        assert!(plan.against.is_empty() && plan.lasting.len() == 1, "{plan:?}");
+        unfinished
+            .nodes
+            .push(NodeView { command_version: Some(OLDEST_VERSION - 1), ..node("n5", NodeRole::Gone, "0") });
+        let plan = Plan::of(&unfinished, &members(), &build("2"));
+        assert!(plan.next.is_none() && plan.against[0].starts_with("n5 is older than 0.4.0"), "{plan:?}");
     }
 
     #[test]

@@ -53,7 +53,7 @@ impl InstanceSelection {
         match chosen.refresh(client).await {
             Ok(()) => Ok(Some(chosen)),
             Err(error) if passes_by_waiting(&error) => Err(error.into()),
-            // There is no such service, or the cluster has an older version.
+            // There is no such service.
             Err(_) => Ok(None),
         }
     }

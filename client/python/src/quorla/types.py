@@ -299,8 +299,6 @@ class QueueView(TypedDict):
     """When the oldest job that waits for a node was accepted. `None` if no job waits."""
     paused: dict[str, Any] | None
     """Who paused it, if it is paused."""
-    pausing: int
-    """The former name of `delayed`."""
     retention_ms: int | None
     """For how many milliseconds its ended jobs are kept, if that is not `retention.hot`."""
     running: int

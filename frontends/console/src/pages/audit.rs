@@ -23,13 +23,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     let main = html! {
         h1 { "Audit log" }
         p.lead {
-            @if page.is_started {
-                "Who did what, the newest first. " code { "quorla audit verify" } " checks that no row was changed."
-            }
-            @else {
-                "The audit log of this cluster is off. An administrator can start it with " code { "quorla \
-                 audit start" } "."
-            }
+            "Who did what, the newest first. " code { "quorla audit verify" } " checks that no row was changed."
         }
         @if !page.rows.is_empty() {
             table.stack {

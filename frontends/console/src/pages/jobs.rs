@@ -74,18 +74,6 @@ async fn rows(visit: &Visit, filter: Filter<'_>, asked: ListQuery) -> Result<Mar
 }
 
 pub(super) async fn list(visit: &Visit, query: ListQuery) -> Result<JobPage, ErrorBody> {
-    match ask_for_page(visit, query.clone()).await {
-        // Until all nodes are upgraded, the one that answers may not know how to leave steps out.
-        Err(error) if error.code == ErrorCode::VersionUnsupported && query.without_steps => {
-            let mut page = ask_for_page(visit, ListQuery { without_steps: false, ..query }).await?;
-            page.jobs.retain(|job| job.step_of.is_none());
-            Ok(page)
-        }
-        page => page,
-    }
-}
-
-async fn ask_for_page(visit: &Visit, query: ListQuery) -> Result<JobPage, ErrorBody> {
     Ok(ask!(visit, Request::List(ListQuery { read: READ, ..query }), Reply::Jobs(page) => page))
 }
 

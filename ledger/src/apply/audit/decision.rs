@@ -55,7 +55,7 @@ impl<R: Records> AuditNames for Transaction<'_, R> {
     }
 
     fn open_question(&self, job: JobId) -> Option<OpenQuestion> {
-        let record = (job.is_plain() && self.knows(QUESTIONS_ERASABLE)).then(|| self.live_job(job))??;
+        let record = (job.is_plain() && !self.replays_before(QUESTIONS_ERASABLE)).then(|| self.live_job(job))??;
         // R42: a step whose outcome is unknown asks too, but has a name of its own.
         let is_unsettled = record.attempts_made > 0 || record.needs_consent();
         let question = record.question().filter(|question| question.is_for_people() && !is_unsettled)?;

@@ -22,7 +22,7 @@ impl<R: Records> Transaction<'_, R> {
         if may_wait && hot.equals.running(request).is_some() {
             return CacheStage::Waits(request);
         }
-        if !self.knows(EQUAL_JOBS_COMPETE) || hot.defect.is(Defect::WaitsForAnyEqualJob) {
+        if self.replays_before(EQUAL_JOBS_COMPETE) || hot.defect.is(Defect::WaitsForAnyEqualJob) {
             return CacheStage::Runs(request);
         }
         let group = record.fair_turn().map(|turn| turn.group);

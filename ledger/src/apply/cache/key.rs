@@ -54,7 +54,7 @@ impl<R: Records> Transaction<'_, R> {
                 files.set = saved.into();
             }
             // The files of a live array grow with each task that succeeds.
-            let array = self.hot().arrays.find(job).filter(|_| self.knows(CACHE_KEYS_COMPLETE));
+            let array = self.hot().arrays.find(job).filter(|_| !self.replays_before(CACHE_KEYS_COMPLETE));
             unfinished.extend(array.map(|array| array.progress.counts.succeeded));
         }
         // Which steps have saved its files matters only if one of them has removed some.
@@ -88,7 +88,9 @@ impl<R: Records> Transaction<'_, R> {
     fn only_set_of(&self, job: JobId, team: TeamId) -> Option<FilesDigest> {
         let record = self.ended_job(job).filter(|record| record.team() == team)?;
         let saved = record.attempts.last()?.saved()?;
-        saved.files.filter(|set| !self.knows(CACHE_KEYS_COMPLETE) || saved.file_sets().all(|other| other == *set))
+        saved
+            .files
+            .filter(|set| self.replays_before(CACHE_KEYS_COMPLETE) || saved.file_sets().all(|other| other == *set))
     }
 
     /// The code that such a job would run now; `None` if that is not known.

@@ -44,7 +44,7 @@ impl RequestStep {
 impl<R: Records> Transaction<'_, R> {
     /// Marks the cached jobs above a new step whose keys don't cover its inputs.
     pub(crate) fn note_step_inputs(&mut self, requester: JobId, inputs: &StepInputs) {
-        let is_checked = self.knows(CACHE_KEYS_COMPLETE) && !self.hot().defect.is(Defect::StepInputsIgnored);
+        let is_checked = !self.replays_before(CACHE_KEYS_COMPLETE) && !self.hot().defect.is(Defect::StepInputsIgnored);
         let mut next = (is_checked && (inputs.has_others || !inputs.secrets.is_empty())).then_some(requester);
         while let Some(mut record) = next.and_then(|job| self.live_job(job)) {
             next = record.step_of().map(|of| of.job);
@@ -66,7 +66,7 @@ impl<R: Records> Transaction<'_, R> {
         is_retry: bool,
     ) -> Option<CacheUse> {
         let mut cache = spec.cache_use(is_retry)?;
-        let list = extras.and_then(|extras| extras.list).filter(|_| self.knows(CACHE_KEYS_COMPLETE));
+        let list = extras.and_then(|extras| extras.list).filter(|_| !self.replays_before(CACHE_KEYS_COMPLETE));
         if let Some(list) = list.and_then(|list| self.read::<StepList>(&tables::step_list(list))) {
             let former = self.ended_job(list.holder).and_then(|former| former.cache().copied());
             let is_covered = former.is_some_and(|former| former.unkept != Some(Unkept::StepInputsUnknown));

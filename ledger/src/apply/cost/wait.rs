@@ -61,7 +61,7 @@ impl<R: Records> Transaction<'_, R> {
         // R36: its request fails now, and must run again then.
         if begins_again && let Some(extras) = record.extras.as_mut().filter(|extras| extras.list.is_some()) {
             extras.failed_attempts += 1;
-            extras.budget_waits += u32::from(self.knows(SKIPS_ARE_NO_PROGRESS));
+            extras.budget_waits += u32::from(!self.replays_before(SKIPS_ARE_NO_PROGRESS));
         }
         let runs = matches!(record.state, JobState::Running(_));
         let waits_already = record.awaited_budget().is_some();

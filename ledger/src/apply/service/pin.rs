@@ -24,7 +24,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     fn pin_version(&self, call: &mut JobRecord) -> bool {
-        if !self.knows(FUNCTION_VERSIONS) || call.demand.version().is_some() {
+        if self.replays_before(FUNCTION_VERSIONS) || call.demand.version().is_some() {
             return false;
         }
         let Some(version) = self.place_of_call(call.id).and_then(|worker| worker.version_for(call)) else {

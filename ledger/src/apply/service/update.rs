@@ -51,8 +51,11 @@ impl<R: Records> Transaction<'_, R> {
         if former.code != code && !record.target.policy.stop_first {
             record.kept.push(KeptCode { code: former.code, version: former.version, since: now });
         }
-        let most =
-            if self.knows(KEEPS_VERSIONS) { SERVICE_VERSIONS_KEPT_MAX } else { DEFINITION_VERSIONS_KEPT as usize };
+        let most = if self.replays_before(KEEPS_VERSIONS) {
+            DEFINITION_VERSIONS_KEPT as usize
+        } else {
+            SERVICE_VERSIONS_KEPT_MAX
+        };
         // R105: with `until-done`, the update that would exceed the limit was refused.
         if record.kept.len() > most && !record.target.policy.keep_until_done {
             let is_good = record.good.as_ref().is_some_and(|good| good.code == record.kept[0].code);

@@ -153,7 +153,7 @@ impl<R: Records> Transaction<'_, R> {
                 Ok(input) => self.replace_input(&mut record, &mut spec, input),
                 Err(why) => {
                     // A person may retry it, and the function then gets `null` as the result.
-                    if record.demand.calls_function() && self.knows(EFFECTS_UNDONE) {
+                    if record.demand.calls_function() && !self.replays_before(EFFECTS_UNDONE) {
                         let input = undo_input(spec.program.stdin.as_bytes(), b"", true);
                         self.replace_input(&mut record, &mut spec, input);
                     }
@@ -204,7 +204,8 @@ impl<R: Records> Transaction<'_, R> {
     /// Counts a cancel or a timeout of a job that has live steps. Returns whether that has changed the record.
     pub(crate) fn count_stop(&mut self, record: &mut JobRecord, cause: StopCause) -> bool {
         let is_final = matches!(cause, StopCause::Cancel | StopCause::JobTimeout);
-        let counts = is_final && self.hot().steps.live(record.id) > 0 && !record.stops_all() && self.knows(CLEAN_UP);
+        let counts =
+            is_final && self.hot().steps.live(record.id) > 0 && !record.stops_all() && !self.replays_before(CLEAN_UP);
         if counts {
             record.flow_mut().stops += 1;
         }
@@ -213,7 +214,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// R61: the second cancel of a run stops the clean-up of its programs, too. None of them ends in this command.
     pub(crate) fn stop_clean_up_of_run(&mut self, run: &RunProgress) {
-        if !run.stops_all || !self.knows(CLEAN_UP) {
+        if !run.stops_all || self.replays_before(CLEAN_UP) {
             return;
         }
         for job in run.steps.iter().filter_map(StepProgress::started) {

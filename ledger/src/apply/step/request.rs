@@ -63,7 +63,7 @@ impl<R: Records> Transaction<'_, R> {
             return self.begin_step(requester, asked, digest, slot);
         };
         let mut verdict = known.verdict(&requester, &list, &asked, self.hot().defect);
-        if self.knows(EFFECTS_UNDONE) {
+        if !self.replays_before(EFFECTS_UNDONE) {
             verdict = known.with_effects(verdict, &requester, &asked);
         }
         let wait_for = |job: JobId| Ok(Reply::Step(StepOutcome::MustWait { job }));
@@ -151,7 +151,7 @@ impl<R: Records> Transaction<'_, R> {
         self.check_slot(&requester, &slot, &spec, terms.as_deref())?;
         let kind = terms.as_mut().map(|terms| std::mem::take(&mut terms.kind));
         let undo = terms.as_mut().and_then(|terms| terms.undo.take());
-        if matches!(kind, Some(StepKind::Local(None))) && !(undo.is_some() && self.knows(EFFECTS_UNDONE)) {
+        if matches!(kind, Some(StepKind::Local(None))) && !(undo.is_some() && !self.replays_before(EFFECTS_UNDONE)) {
             return Ok(Reply::Step(StepOutcome::MustRun));
         }
         let has_labels = kind.as_ref().map(|_| self.inherit_labels(&requester, attempt.fence, &mut spec));
@@ -174,7 +174,7 @@ impl<R: Records> Transaction<'_, R> {
         past.and_then(|past| past.result_of).iter().for_each(|earlier| self.copy_result(request.id, earlier));
         // A step that has ended at once has changed the list.
         let mut list = self.list_of(&requester);
-        if list.steps == 0 && self.knows(STEP_ORDER) {
+        if list.steps == 0 && !self.replays_before(STEP_ORDER) {
             list.notes.get_or_insert_default().order_bytes.get_or_insert(0);
         }
         list.steps = list.steps.max(slot.number + 1);
@@ -215,7 +215,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     fn past(&self, requester: &JobRecord, slot: &StepSlot, (name, count): (&str, u32), spec: &JobSpec) -> Option<Past> {
-        self.knows(EFFECTS_UNDONE).then(|| match &slot.former {
+        !self.replays_before(EFFECTS_UNDONE).then(|| match &slot.former {
             Some(former) => self.past_in_list(former, slot.is_afresh),
             None => self.past_in_earlier_runs(requester, name, count, spec),
         })

@@ -20,7 +20,7 @@ impl<R: Records> Transaction<'_, R> {
     /// Lets a running step with an undo finish its attempt. Returns the step if it must be stopped now.
     pub(super) fn let_finish(&mut self, mut step: JobRecord, is_replaced: bool) -> Option<JobRecord> {
         let runs = matches!(step.state, JobState::Running(_)) || step.is_announced();
-        let may_finish = self.knows(EFFECTS_UNDONE) && runs && !step.stops_all();
+        let may_finish = !self.replays_before(EFFECTS_UNDONE) && runs && !step.stops_all();
         if !may_finish || !self.has_held_undo(&step) {
             return Some(step);
         }
@@ -67,7 +67,7 @@ impl<R: Records> Transaction<'_, R> {
             has_failed
         } else {
             // Its program has got no result, so it does not rely on the effect.
-            self.knows(EFFECTS_UNDONE)
+            !self.replays_before(EFFECTS_UNDONE)
                 && job.effect() != Effect::None
                 && !self.hot().defect.is(Defect::InterruptedStepIsForgotten)
         };
@@ -92,7 +92,7 @@ impl<R: Records> Transaction<'_, R> {
     fn failed_undo(&self, undo: &JobRecord, at: Millis) -> Option<FailedUndo> {
         let (Occasion::Undo { step: number }, of) = (undo.clean_up()?.occasion, undo.step_of()?) else { return None };
         let has_failed = matches!(undo.state, JobState::Failed { .. } | JobState::DeadlineExceeded { .. });
-        let step = (has_failed && self.knows(EFFECTS_UNDONE)).then(|| self.job_of_step(of.list, number))?;
+        let step = (has_failed && !self.replays_before(EFFECTS_UNDONE)).then(|| self.job_of_step(of.list, number))?;
         Some(FailedUndo {
             job: undo.id,
             team: undo.team(),

@@ -173,6 +173,6 @@ fn check_records(golden: &mut Golden) {
         &[Cause::Manual, Cause::Hook { delivery: Some("i".into()), event: None }, Cause::Event("e".into())],
     );
     golden.check("Run", &Stored::V1(RunRecord { job: job(), retried_by: Some(job()) }));
-    let events = ClusterEvent::ALL.map(|event| (event, "{}".to_owned())).to_vec();
+    let events = [ClusterEvent::JobFailed, ClusterEvent::NodeLost].map(|event| (event, "{}".to_owned())).to_vec();
     golden.check("ClusterEvents", &Stored::V1(ClusterEventPage { number: 300, events, teams: Vec::new() }));
 }

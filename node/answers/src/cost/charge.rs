@@ -11,7 +11,6 @@ use quorla_ledger::{
     cost::{Charge, CostCommand, CostOutcome, CostRefusal},
     ids::Fence,
     step::Requester,
-    version::CHARGES_CLOSED,
 };
 use tokio::time::{Instant, sleep};
 
@@ -95,8 +94,6 @@ pub(crate) async fn charge(ledger: &LedgerHandle, tried: Try, worst: UsageBound)
 /// Replaces the worst case of a try with what it has used. If that fails, the worst case stays.
 pub(crate) async fn refund(ledger: &LedgerHandle, tried: Try, used: Used) {
     let Try { job, fence, number } = tried;
-    let is_known = || ledger.inspect(|ledger| ledger.node_without(CHARGES_CLOSED).is_none());
-    let used = if matches!(used, Used::AtMost { .. }) && !is_known() { Used::Unknown } else { used };
     let refund = CostCommand::Refund { attempt: Requester { job, fence }, number, used };
     let error = match propose_again(ledger, &refund.into()).await {
         Ok(Reply::Refused(refusal)) => refusal.to_error(ATTEMPT),

@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorla_api::{ClusterEvent, Definition, DefinitionStep, JobRequest, Restart, ResultTest, TeamId, Trigger, When};
-use quorla_ledger::{
-    Ledger, array::PLACEHOLDER, ids::Principal, service::Watched, units::Millis, version::DEFINITION_HEALTH,
-};
+use quorla_ledger::{Ledger, array::PLACEHOLDER, ids::Principal, service::Watched, units::Millis};
 
 use crate::{
     definition::DefinitionAnswers, model::definition::model_warnings, notify::notify_warnings, reading::Reading,
@@ -166,12 +164,6 @@ fn of_cluster(ledger: &Ledger, team: TeamId, definition: &Definition, owner: Pri
     }
     for job in definition.jobs().filter(|job| ledger.queue_pause(team, &job.queue).is_some()) {
         found.push(format!("its queue {0} is paused: quorla queue resume {0}", job.queue));
-    }
-    let event = definition.on.as_ref().and_then(Trigger::event);
-    let is_new =
-        [ClusterEvent::ScheduleSkipped, ClusterEvent::JobRestarting].iter().any(|new| Some(new.as_str()) == event);
-    if is_new && ledger.command_version() < DEFINITION_HEALTH {
-        found.push("the cluster publishes this event only after: quorla cluster upgrade finish".to_owned());
     }
     found
 }

@@ -1,13 +1,16 @@
 //! Proposes changes of the ledger. Checks that need no state run here, before anything is proposed (R8).
 
-use std::iter::repeat_n;
+use std::{iter::repeat_n, time::Duration};
 
 use futures::TryFutureExt as _;
-use quorla_api::{ErrorBody, ErrorCode, JobId, ReadLevel};
+use quorla_api::{
+    ErrorBody, ErrorCode, JobId, ReadLevel,
+    version::{OLDEST_RELEASE, OLDEST_VERSION},
+};
 use quorla_consensus::{Lane, ProposeError, ReadError};
 use quorla_ledger::{
     Ledger, check_stateless,
-    codec::{encode_command_of, raise_version},
+    codec::encode_command_of,
     command::{self, Command},
     limits::COMMAND_BYTES_MAX,
     reply::{self, Refusal},
@@ -24,7 +27,27 @@ use crate::{
 pub(crate) const ASK_AGAIN: &str =
     "Repeating the request with the same ids is safe: the cluster remembers them for a day.";
 
+/// How long a write waits for the raise of the ledger, before its client is told to repeat it.
+const RAISE_WAIT: Duration = Duration::from_secs(2);
+
 impl LedgerHandle {
+    /// R59: returns once the ledger uses a supported version, so that no request gets the effect of an older one.
+    pub(crate) async fn wait_for_raise(&self, attempt: &str) -> ApiResult<()> {
+        if !self.inspect(Ledger::needs_raise) {
+            return Ok(());
+        }
+        // The replica may only be behind. Boxed, because every write would carry this rare future.
+        Box::pin(self.reach(attempt, ReadLevel::Linearizable)).await?;
+        let mut applied = self.0.consensus.applied();
+        let raised = async { while self.inspect(Ledger::needs_raise) && applied.changed().await.is_ok() {} };
+        if Box::pin(tokio::time::timeout(RAISE_WAIT, raised)).await.is_ok() {
+            return Ok(());
+        }
+        let message = format!("{attempt}: the cluster's data is not raised to the version of {OLDEST_RELEASE} yet");
+        let hint = format!("Stop all nodes that are older than {OLDEST_RELEASE}. A node's /readyz names them.");
+        Err(ErrorBody::new(ErrorCode::Overloaded, message).hint(hint))
+    }
+
     /// Proposes a command, and waits as [`Self::applied_after`] does. A refusal of the ledger becomes an error.
     pub(crate) async fn write(&self, attempt: &str, command: &Command) -> IndexedResult<reply::Reply> {
         self.applied_after(self.change(attempt, command)).await
@@ -159,17 +182,12 @@ impl LedgerHandle {
         Ok(refusals.into_iter().map(|refusal| refusal.map_or_else(&mut next, Err)).collect())
     }
 
-    /// Checks a command, and encodes it with the newest effect that all nodes know.
+    /// Checks and encodes a command. It is refused unless all nodes know its version.
     fn encode_for_all_nodes(&self, attempt: &str, command: &Command) -> ApiResult<Vec<u8>> {
-        let mut bytes = self.check_and_encode(attempt, command)?;
-        let older_node = |version: u8| {
-            let name = |ledger: &Ledger| ledger.node_without(version).map(|node| node.record().name.clone());
-            (version > 1).then(|| self.0.consensus.inspect(name)).flatten()
-        };
-        if older_node(command.version_meant()).is_none() {
-            raise_version(&mut bytes, command.version_meant());
-        }
-        older_node(bytes[0]).map_or(Ok(bytes), |node| Err(Refusal::CommandIsTooNew { node }.to_error(attempt)))
+        let bytes = self.check_and_encode(attempt, command)?;
+        let name = |ledger: &Ledger| ledger.node_without(bytes[0]).map(|node| node.record().name.clone());
+        let older_node = (bytes[0] > OLDEST_VERSION).then(|| self.inspect(name)).flatten();
+        older_node.map_or(Ok(bytes), |node| Err(Refusal::CommandIsTooNew { node }.to_error(attempt)))
     }
 
     fn check_and_encode(&self, attempt: &str, command: &Command) -> ApiResult<Vec<u8>> {
@@ -182,17 +200,7 @@ impl LedgerHandle {
     }
 
     pub(crate) async fn propose(&self, attempt: &str, command: &Command) -> ApiResult<reply::Reply> {
-        let plain = self.check_and_encode(attempt, command)?;
-        if command.version_meant() > plain[0] {
-            let mut meant = plain.clone();
-            raise_version(&mut meant, command.version_meant());
-            match self.0.consensus.propose(Lane::Client, meant).await {
-                // A node of the cluster runs an older version. Until it is upgraded, the command has the older effect.
-                Ok(reply::Reply::Refused(Refusal::CommandIsTooNew { .. })) => {}
-                proposed => return proposed.map_err(|error| self.not_proposed(attempt, &error)),
-            }
-        }
-        let proposed = self.0.consensus.propose(Lane::Client, plain).await;
+        let proposed = self.0.consensus.propose(Lane::Client, self.check_and_encode(attempt, command)?).await;
         proposed.map_err(|error| self.not_proposed(attempt, &error))
     }
 

@@ -12,7 +12,6 @@ use quorla_api::{SkipReason, TeamId, limits::HOOK_NOTE_EVERY_MS};
 use quorla_ledger::{
     Ledger,
     command::{Command, DefinitionCommand},
-    version::HOOK_OPTIONS,
 };
 use quorla_node_base::clock::SystemClock;
 use quorla_node_network::hook::ATTEMPT;
@@ -56,12 +55,7 @@ impl HookAnswers {
 
     async fn propose_note(&self, team: TeamId, name: String, reason: SkipReason, count: u64) {
         tracing::warn!(definition = name, ?reason, count, "a webhook was refused");
-        // R59: a stranger's request must not make a downgrade impossible.
-        let is_new = self.ledger.inspect(Ledger::command_version) >= HOOK_OPTIONS;
-        if reason == SkipReason::SignatureIsWrong && !is_new {
-            return;
-        }
-        let more = if is_new { count - 1 } else { 0 };
+        let more = count - 1;
         let command = Command::Definition(Box::new(DefinitionCommand::NoteDropped { name, reason, more, team }));
         if let Err(error) = self.ledger.change(ATTEMPT, &command).await {
             tracing::warn!(error = error.message, "a refused webhook is missing in the history of its definition");

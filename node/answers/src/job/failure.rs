@@ -1,17 +1,15 @@
 //! Converts structured failures to and from the ledger's form, and adds clean-up and local steps to views.
 
-use quorla_actors::workers::CallEnded;
-use quorla_api::{CallEnd, CallOutcome, JobFailure, JobState as Shown, JobView};
+use quorla_api::{JobFailure, JobState as Shown, JobView};
 use quorla_client::worker::Failure;
 use quorla_ledger::{
     outcome::{Exit, RetryAdvice},
     record::{JobRecord, JobState},
     step::{CleanUp, CleanUpStage, FailedUndo, Occasion, StepList},
     units::Millis,
-    version::CLEAN_UP,
 };
 
-use crate::{handle::LedgerHandle, reading::Reading, result::ApiResult, step::uses_clean_up, worker};
+use crate::{reading::Reading, result::ApiResult};
 
 /// The exit codes of `quorla job run` for jobs that have none of their own.
 const TIMED_OUT: u8 = 124;
@@ -19,25 +17,6 @@ const FAILED: u8 = 125;
 const CANCELLED: u8 = 130;
 /// Shells add it to the number of a signal.
 const SIGNALLED: i32 = 128;
-
-/// The end of a call, without the parts that other nodes could not read, or that would prevent a downgrade to their
-/// version (R59).
-pub(crate) fn ended_as_known(ledger: &LedgerHandle, mut end: CallEnd) -> CallEnded {
-    if end.continues && ledger.inspect(|ledger| ledger.node_without(CLEAN_UP).is_some()) {
-        let message = "go on as a new job: a node of the cluster runs an older version".to_owned();
-        end.outcome = CallOutcome::Failed { code: Failure::UNFIT, message };
-    }
-    let mut ended = worker::ended(end, value_bytes_max(ledger));
-    if ended.tails.failure.is_some() && !uses_clean_up(ledger) {
-        (ended.tails.failure, ended.end.advice) = (None, RetryAdvice::ByPolicy);
-    }
-    ended
-}
-
-/// The limit that the ledger has now for a result and a state together.
-pub(crate) fn value_bytes_max(ledger: &LedgerHandle) -> usize {
-    ledger.inspect(|ledger| quorla_ledger::version::value_bytes_max(ledger.command_version()))
-}
 
 /// The failure of a call whose result can't be recorded. Another attempt would fail in the same way.
 pub(crate) fn unfit_result(message: &str) -> Box<JobFailure> {

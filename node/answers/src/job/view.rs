@@ -67,7 +67,7 @@ impl JobViews {
         }
         shown.reason = shown.reason.or_else(|| why_array_waits(&self.ledger, &kept));
         add_costs(&self.ledger, reading, &mut shown)?;
-        shown.trace = trace_view(&self.ledger, &self.about, Some(kept.record.lineage()));
+        shown.trace = trace_view(&self.about, Some(kept.record.lineage()));
         Ok(Some(shown))
     }
 
@@ -117,7 +117,7 @@ impl JobViews {
         failure::complete(reading, record, list.as_ref(), &mut shown)?;
         add_costs(&self.ledger, reading, &mut shown)?;
         add_budget(record, &mut shown);
-        shown.trace = trace_view(&self.ledger, &self.about, reading.lineage(record)?);
+        shown.trace = trace_view(&self.about, reading.lineage(record)?);
         Ok(shown)
     }
 
@@ -301,7 +301,7 @@ pub(crate) const fn state(state: &JobState) -> Shown {
     }
 }
 
-/// The job's phase, which clients of the first release don't get.
+/// The job's phase.
 fn phase(record: &JobRecord) -> Option<JobPhase> {
     match &record.state {
         JobState::Waiting { .. } => Some(JobPhase::Waiting),

@@ -37,7 +37,7 @@ const NEEDS_CONSENT: &str = "it would repeat a step with `restart: never`. Check
 /// The reason for a running step that its job no longer needs.
 const CALLED_OFF: &str = "its job no longer needs it; it may finish, so that it can be undone";
 
-/// R60: the reason for a worker that gets no calls with files.
+/// The reason for a worker that gets no calls with files.
 pub(super) const TOO_OLD_FOR_FILES: &str = "its library is too old for files and large inputs";
 
 /// Limits an explanation to the hot state. If a job waits for anything but placement, its record gives the reason.

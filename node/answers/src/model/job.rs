@@ -14,7 +14,6 @@ use quorla_ledger::{
     spec::JobSpec,
     step::{Requester, StepRecord, number_key},
     tables,
-    version::SHARED_INPUTS,
 };
 use quorla_node_http::front::{EarlierTries, passes};
 use tokio::time::{Instant, sleep};
@@ -157,10 +156,7 @@ impl ModelAnswers {
         job.timeouts.queue_ms = Some(MODEL_QUEUE_MS_MAX);
         let mut spec = convert::spec(job);
         // Only now, so that nothing in a prompt is taken for a reference to files.
-        let (shared, rest) = match self.ledger.inspect(Ledger::command_version) >= SHARED_INPUTS {
-            true => parts::split(draft.input, is_stored),
-            false => (None, draft.input),
-        };
+        let (shared, rest) = parts::split(draft.input, is_stored);
         spec.shared_input = shared;
         spec.program.stdin = Payload::from(rest);
         spec

@@ -1,10 +1,7 @@
 //! The output of an attempt whose node does not have it any more: from the set that it saved, or from the ledger's tails.
 
 use quorla_api::{ErrorBody, ErrorCode, GapReason};
-use quorla_ledger::{
-    record::{AttemptRecord, Course},
-    version::FILES,
-};
+use quorla_ledger::record::{AttemptRecord, Course};
 use quorla_node_data::output::saved;
 use quorla_output_store::{AttemptKey, Blob, PAGE_BYTES_MAX, Page, Piece, Query, Record, Rest, Stream};
 
@@ -18,9 +15,6 @@ impl OutputAnswers {
         telling: &mut OutputPageBuilder,
         attempt: &AttemptRecord,
     ) -> ApiResult<Option<PageStep>> {
-        if self.ledger.inspect(|ledger| ledger.command_version() < FILES) {
-            return Ok(None);
-        }
         let whose = AttemptKey { job: telling.query.job, fence: attempt.placed.fence };
         let page = saved::page(&self.files, whose, telling.query_of(attempt)).await.map_err(|reason| {
             ErrorBody::new(ErrorCode::NodeIsAway, format!("{ATTEMPTED}: read the copy that its node saved: {reason}"))

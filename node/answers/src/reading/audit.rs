@@ -11,7 +11,6 @@ use quorla_ledger::{
     record::MetaRecord,
     tables::{self, Table},
     team::TeamRecord,
-    version::RECORDS_PEOPLE,
 };
 
 use super::{Reading, decode, unreadable};
@@ -49,7 +48,7 @@ impl Reading {
             }
         };
         walked.map_err(|error| unreadable(&error))?;
-        Ok(AuditPage { rows, next, is_started: meta.command_version >= RECORDS_PEOPLE, anchor, newest })
+        Ok(AuditPage { rows, next, is_started: true, anchor, newest })
     }
 
     /// Rows name their team. A removed team may have had the same name, and the rows without one include the cluster's own.

@@ -7,7 +7,6 @@ use quorla_ledger::{
     record::JobRecord,
     step::{ORDER_PAGE_BYTES, Requester},
     tables,
-    version::STEP_ORDER,
 };
 
 use crate::{
@@ -24,17 +23,13 @@ impl StepAnswers {
         scope: Scope,
         order: RecordOrder,
     ) -> IndexedResult<OrderRecorded> {
-        let RecordOrder { requester: job, fence, offset, text, cancel, required } = order;
+        let RecordOrder { requester: job, fence, offset, text, cancel, required: _ } = order;
         self.check_may_suspend(attempt, scope, job).await?;
-        // R59: libraries send it automatically.
-        let recorded = required || self.ledger.inspect(|ledger| ledger.command_version() >= STEP_ORDER);
         let requester = Requester { job, fence: Fence(fence) };
         let command = Command::RecordOrder(command::RecordOrder { requester, offset, text, cancel });
         let change = async {
-            if recorded {
-                self.ledger.change(attempt, &command).await?;
-            }
-            ApiResult::Ok(OrderRecorded { recorded })
+            self.ledger.change(attempt, &command).await?;
+            ApiResult::Ok(OrderRecorded { recorded: true })
         };
         self.ledger.applied_after(change).await
     }

@@ -21,7 +21,7 @@ use crate::{
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    step::{StepAnswers, uses_clean_up},
+    step::StepAnswers,
 };
 
 /// A page ends with the step that takes it beyond this many bytes.
@@ -97,11 +97,7 @@ impl StepAnswers {
         unused: Option<Vec<u32>>,
     ) -> ApiResult<()> {
         self.check_may_suspend(attempt, scope, requester.job).await?;
-        // R59: before that, no step has a fingerprint, so programs request each one.
-        if uses_clean_up(&self.ledger) {
-            self.ledger.change(attempt, &Command::ReplaySteps(command::ReplaySteps { requester, unused })).await?;
-        }
-        Ok(())
+        self.ledger.change(attempt, &Command::ReplaySteps(command::ReplaySteps { requester, unused })).await.map(drop)
     }
 
     fn page(&self, reading: &Reading, asked: ReplaySteps, with_inputs: bool) -> ApiResult<ReplayPage> {

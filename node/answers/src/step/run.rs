@@ -12,7 +12,6 @@ use quorla_ledger::{
     reply::{self, Refusal},
     spec::JobSpec,
     step::{Requester, StepOutcome},
-    version::FAILURES_KEPT,
 };
 
 use super::{
@@ -20,12 +19,12 @@ use super::{
     spec::InheritanceSource,
 };
 use crate::{
-    job::{convert, failure::value_bytes_max, question, submit::seed, view},
+    job::{convert, question, submit::seed, view},
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    step::{StepAnswers, uses_clean_up},
+    step::StepAnswers,
     worker,
 };
 
@@ -73,11 +72,7 @@ impl StepAnswers {
         let parent = job.traceparent;
         let spec = self.step_spec(attempt, question.is_none().then_some(giver), job).await?;
         let undo = self.undo_of(attempt, giver, undo, &spec, spec.demand.calls_function()).await?;
-        // R59: terms that libraries send automatically are used only once the cluster uses their version.
-        let has_terms = when.is_some() || undo.is_some() || spec.program.options.sets().next().is_some();
-        let has_terms = has_terms || spec.program.options.workspace.is_some() || uses_clean_up(&self.ledger);
-        let keeps_failure = keeps_failure && self.ledger.inspect(|ledger| ledger.command_version() >= FAILURES_KEPT);
-        let terms = has_terms.then(|| Box::new(StepTerms { digest, fingerprint, kind, undo, keeps_failure }));
+        let terms = Some(Box::new(StepTerms { digest, fingerprint, kind, undo, keeps_failure }));
         let key = spec.key.clone();
         let attempt_of = Requester { job: requester, fence: Fence(fence) };
         let asked = RequestStep {
@@ -116,7 +111,7 @@ impl StepAnswers {
         let end = step.outcome.map(|outcome| {
             let end = CallEnd::new(step_id, fence, outcome);
             let end = CallEnd { wall_ms: step.wall_ms, failure: step.failure, saved: step.saved, ..end };
-            local_end(attempt, end, value_bytes_max(&self.ledger))
+            local_end(attempt, end)
         });
         let end = end.transpose()?;
         let has_end = end.is_some();
@@ -243,8 +238,8 @@ fn request(scope: Scope, id: JobId, requester: Requester, count: u32, spec: JobS
     }
 }
 
-fn local_end(attempt: &str, end: CallEnd, bytes_max: usize) -> ApiResult<Box<LocalEnd>> {
-    let ended = worker::ended(end, bytes_max);
+fn local_end(attempt: &str, end: CallEnd) -> ApiResult<Box<LocalEnd>> {
+    let ended = worker::ended(end, quorla_api::limits::VALUE_BYTES_MAX);
     let Exit::Code(code) = ended.end.exit else {
         let message = format!("{attempt}: its outcome must be `done` or `failed`");
         return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint("Record nothing, and it runs again."));

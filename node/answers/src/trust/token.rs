@@ -20,8 +20,8 @@ use quorla_node_http::{front::Caller, is_session_name};
 use quorla_node_network::trust::{Subject, Trust};
 
 use crate::{
-    About, audit::is_audited, handle::LedgerHandle, parts::Parts, reading::REMOVED_TEAM, refuse, result::IndexedResult,
-    scope::Scope, team::has_teams, trust,
+    About, handle::LedgerHandle, parts::Parts, reading::REMOVED_TEAM, refuse, result::IndexedResult, scope::Scope,
+    team::has_teams, trust,
 };
 
 /// The maximum number of addresses in a token. People have to copy it, so it should be short.
@@ -114,10 +114,7 @@ impl TokenAnswers {
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: a token can't revoke itself"))
                 .hint(OWN_TOKEN));
         }
-        let revoke = match is_audited(&self.ledger) {
-            true => AuditCommand::RevokeToken { by: principal, token: token.id }.into(),
-            false => Command::RevokeToken { token: token.id },
-        };
+        let revoke = AuditCommand::RevokeToken { by: principal, token: token.id }.into();
         let (applied_index, reply::Reply::TokenRevoked) = self.ledger.write(attempt, &revoke).await? else {
             return Err(refuse::unexpected(attempt));
         };

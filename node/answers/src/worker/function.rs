@@ -10,16 +10,14 @@ use quorla_api::{
 };
 use quorla_ledger::{
     limits::{FUNCTION_LABEL_PREFIX, RESERVED_LABEL_PREFIX},
-    reply::Refusal,
     spec::{Constraint, Demand, LabelRule, input::READS_FILES},
-    version::FUNCTION_VERSIONS,
 };
 
-use crate::{handle::LedgerHandle, refuse::bounded, result::ApiResult};
+use crate::{refuse::bounded, result::ApiResult};
 
 type Labels = BTreeMap<String, String>;
 
-/// The constraint of a call that older workers would run without its input.
+/// The constraint of a call that only a worker that reads files can run.
 pub(crate) fn reads_files(job: &quorla_api::JobRequest) -> Option<Constraint> {
     let has_files = job.large_input.is_some() || !job.files.is_empty() || !job.input_sets.is_empty();
     let needs = job.function.is_some() && has_files;
@@ -86,13 +84,6 @@ pub(crate) fn registered(attempt: &str, functions: Vec<Function>, own: Labels) -
         bounded(attempt, &sizes).map_err(|error| error.hint(format!("Offer fewer or shorter versions of {name}.")))?;
     }
     Ok(labels)
-}
-
-/// The ledger would refuse the registration too, but the worker would not learn why.
-pub(super) fn check_nodes_know_versions(ledger: &LedgerHandle, attempt: &str) -> ApiResult<()> {
-    let older = ledger.inspect(|ledger| ledger.node_without(FUNCTION_VERSIONS).map(|node| node.record().name.clone()));
-    let attempt = format!("{attempt} with several versions of a function");
-    older.map_or(Ok(()), |node| Err(Refusal::CommandIsTooNew { node }.to_error(&attempt)))
 }
 
 /// What a worker with these labels offers, and the labels that are its own.

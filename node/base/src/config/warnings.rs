@@ -1,4 +1,4 @@
-//! Finds settings that are valid, but have no effect. They are no errors, because earlier releases accepted them.
+//! Finds settings that are valid, but have no effect. They are no errors, because the node can run with them.
 
 use super::{Config, value::Draft};
 use crate::audit::AuditLevel;

@@ -17,7 +17,6 @@ use quorla_ledger::{
     codec::encode_command,
     files::{BackupNote, FilesCommand},
     units::{Bytes, Millis},
-    version::BACKUP_NOTES,
 };
 use quorla_node_base::{
     clock::{SystemClock, millis},
@@ -134,9 +133,9 @@ impl Schedule {
         }
     }
 
-    /// Tells later leaders of the newest backup, unless they know it or that would end downgrades (R59).
+    /// Tells later leaders of the newest backup, unless they know it.
     async fn note(&self, newest: BackupSummary, seen: &mut TargetCache) {
-        if seen.noted == Some(newest) || self.consensus.inspect(Ledger::command_version) < BACKUP_NOTES {
+        if seen.noted == Some(newest) {
             return;
         }
         let note = FilesCommand::NoteBackup(BackupNote { at: Millis(newest.made_ms), bytes: Bytes(newest.bytes) });

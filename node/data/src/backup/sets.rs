@@ -52,7 +52,7 @@ pub enum SetSource {
     /// In this process.
     Own(Files),
     /// Over the client plane, for the backup with this number. Without one, the cluster is too old to end its hold.
-    Remote(Client, Option<u64>),
+    Remote(Client, u64),
 }
 
 /// What a backup has done about file sets.
@@ -88,9 +88,7 @@ impl SetSource {
     async fn set_hold(&self, holds: bool) -> Result<bool, ErrorBody> {
         match self {
             Self::Own(files) => files.hold(Holder::Schedule, holds).await,
-            Self::Remote(client, Some(backup)) => client.hold_files_for(*backup, holds).await.map_err(of_client),
-            Self::Remote(client, None) if holds => client.hold_files().await.map_err(of_client),
-            Self::Remote(_, None) => Ok(false),
+            Self::Remote(client, backup) => client.hold_files_for(*backup, holds).await.map_err(of_client),
         }
     }
 

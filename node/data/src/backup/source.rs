@@ -5,7 +5,6 @@ use std::io;
 use quorla_api::{CopiedLedger, CopyFile, CopyQuery, LedgerCopy, limits::COPY_PIECE_BYTES_MAX};
 use quorla_client::Client;
 use quorla_consensus::{Consensus, directory::FORMAT_VERSION, succession};
-use quorla_ledger::version::BACKUP_NOTES;
 
 use super::{BackupError, SetSource, sets::failed};
 use crate::files::Files;
@@ -89,12 +88,8 @@ impl RemoteCopy {
     /// # Errors
     /// When the node refuses or does not answer.
     pub async fn take(client: Client) -> Result<Self, quorla_client::Error> {
-        let can_release = client.status().await?.needs.command_version >= BACKUP_NOTES;
-        let backup = can_release.then(rand::random::<u64>);
-        match backup {
-            Some(backup) => client.hold_files_for(backup, true).await?,
-            None => client.hold_files().await?,
-        };
+        let backup = rand::random();
+        client.hold_files_for(backup, true).await?;
         let sets = SetSource::Remote(client.clone(), backup);
         let copy = client.copy_ledger().await;
         if copy.is_err() {

@@ -10,12 +10,7 @@ use std::{
 use futures::{StreamExt as _, stream};
 use quorla_client::files::{self, Root, ScanOptions};
 use quorla_file_store::PieceSource;
-use quorla_ledger::{
-    Ledger,
-    erasure::Belongings,
-    files::Owner,
-    version::{ERASURES, FILES},
-};
+use quorla_ledger::{Ledger, erasure::Belongings, files::Owner};
 use quorla_node_base::config::Config;
 use quorla_node_network::source::Source;
 use quorla_output_store::{Due, OutputStore, metrics::OUTPUT_SAVES_FAILED};
@@ -98,19 +93,16 @@ impl Saver {
     async fn save_due(&self, age: Duration) -> bool {
         let _round = self.round.lock().await;
         let mut due = self.store.take_unsaved(age);
-        // R59: saving must not be the first command of its version.
-        if due.is_empty() || !self.is_wanted || self.source.inspect(Ledger::command_version) < FILES {
+        if due.is_empty() || !self.is_wanted {
             return true;
         }
         // R132: a node that was cut off must not bring erased output back to disks that are scrubbed.
-        if self.source.inspect(Ledger::command_version) >= ERASURES {
-            let jobs = due.iter().map(|due| due.whose.job).collect();
-            let Ok(unknown) = self.source.unknown(Belongings { jobs, sets: Vec::new() }).await else {
-                due.into_iter().for_each(|due| self.store.give_back(due));
-                return false;
-            };
-            due.retain(|due| !unknown.jobs.contains(&due.whose.job));
-        }
+        let jobs = due.iter().map(|due| due.whose.job).collect();
+        let Ok(unknown) = self.source.unknown(Belongings { jobs, sets: Vec::new() }).await else {
+            due.into_iter().for_each(|due| self.store.give_back(due));
+            return false;
+        };
+        due.retain(|due| !unknown.jobs.contains(&due.whose.job));
         let mut saves =
             stream::iter(due).map(|due| async move { (due, self.save(due).await) }).buffer_unordered(AT_ONCE);
         let mut is_done = true;

@@ -40,7 +40,7 @@ const PUBLISH_PAUSE_MIN: Duration = Duration::from_millis(200);
 /// The rate at which a member sends to all of them together. With an instance on each of many nodes, directories would
 /// otherwise starve the log.
 const PUBLISHED_BYTES_PER_MS_MAX: usize = 25_000;
-/// The pause before a member is asked again. A member of an older version never answers.
+/// The pause before a member is asked again.
 const ASK_PAUSE: Duration = Duration::from_secs(1);
 /// The pause between two looks at the leader, and at this node's instances while there is none.
 const SPARES_PAUSE: Duration = Duration::from_millis(200);

@@ -1,4 +1,4 @@
-//! What the gateways of two nodes say to each other. A node of an older version refuses these channels.
+//! What the gateways of two nodes say to each other.
 
 use std::{future::pending, io, time::Duration};
 

@@ -64,9 +64,9 @@ pub(super) enum Question {
     Propose(#[serde(with = "serde_bytes")] Vec<u8>),
     /// Acknowledges a message on a `Follow` stream.
     Heard,
-    /// The same, with my description as JSON; and I can read [`Answer::Free`]. Older members do not decode these frames.
+    /// The same, with my description as JSON; and I can read [`Answer::Free`].
     HeardBy(#[serde(with = "serde_bytes")] Vec<u8>),
-    /// Say which of these the ledger has no record of. It is asked only once all members know erasures.
+    /// Say which of these the ledger has no record of.
     Unknown(Belongings),
 }
 

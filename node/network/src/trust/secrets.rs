@@ -193,7 +193,7 @@ impl Trust {
     }
 
     /// Stores the keys of all secrets encrypted with the staged root's key, so that they stay readable after the
-    /// rotation. Without secrets nothing is proposed, so the nodes can still be downgraded.
+    /// rotation. Without secrets nothing is proposed.
     pub(super) async fn hand_over_keys(&self, consensus: &Consensus, staged: &NewRoot) -> Result<(), SecretError> {
         let store = current(consensus).await?;
         if store.keyring.secrets == 0 {

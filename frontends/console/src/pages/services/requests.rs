@@ -20,7 +20,7 @@ pub(super) async fn section(visit: &Visit, view: &ServiceView, query: &Fields) -
     let request = Request::Service(ServiceRequest::Requests { name: name.clone(), errors, read: READ });
     let requests = match visit.cluster.ask(request).await {
         Ok(Reply::Service(ServiceReply::Requests(requests))) => requests,
-        // The rest of the page also works with a node of release 0.3, which has no log.
+        // The rest of the page is of use without them.
         _ => return Markup::default(),
     };
     html! {

@@ -1,0 +1,62 @@
+//! Finds the services whose files have a copy of a Python library that this program refuses (R60).
+//!
+//! Jobs stay with the version of a service that they began with, so a new library does not help those that wait. The cluster
+//! knows nothing about a library that is installed on a machine, or compiled into a program.
+
+use quorla_client::version::is_too_old;
+use quorla_client::{Client, DEFAULT_TEAM, Error, Files};
+
+/// The file that names the version of the library.
+const VERSION_FILE: &str = "quorla/version.py";
+
+/// One sentence for each version of a service that has such a library, and jobs or instances.
+pub(super) async fn too_old(client: &Client) -> Result<Vec<String>, Error> {
+    let mut found = in_team(client, "").await?;
+    let welcome = client.welcome().await?;
+    if welcome.has_teams && welcome.sees_all_teams {
+        let own = welcome.team.as_deref().unwrap_or(DEFAULT_TEAM);
+        for team in client.teams().await?.into_iter().filter(|team| team.name != own) {
+            found.extend(in_team(&client.in_team(&team.name).await?, &format!(" of team {}", team.name)).await?);
+        }
+    }
+    Ok(found)
+}
+
+async fn in_team(client: &Client, of_team: &str) -> Result<Vec<String>, Error> {
+    let mut found = Vec::new();
+    for name in client.services().await?.into_iter().map(|service| service.name) {
+        let versions = client.service(&name).await?.versions;
+        for used in versions.into_iter().filter(|it| it.jobs + it.steps > 0 || it.instances > 0) {
+            let release = match old_library(client, &name, used.version).await {
+                Ok(Some(release)) => release,
+                // The version was removed meanwhile, or the caller may not read files.
+                Ok(None) | Err(Error::Refused(_)) => continue,
+                Err(error) => return Err(error),
+            };
+            found.push(format!(
+                "version {} of the service {name}{of_team} has the library {release} (jobs: {}, instances: {})",
+                used.version,
+                used.jobs + used.steps,
+                used.instances,
+            ));
+        }
+    }
+    Ok(found)
+}
+
+/// The release of the library among the files of this version, if it is too old.
+async fn old_library(client: &Client, service: &str, version: u32) -> Result<Option<String>, Error> {
+    for layer in client.definition(service, Some(version)).await?.definition.job.files {
+        let files = Files::from(client.file_set(layer.set).await?.digest);
+        let list = client.file_list(files.digest).await?;
+        for entry in list.entries().iter().filter(|entry| entry.path.as_bytes().ends_with(VERSION_FILE.as_bytes())) {
+            let text = client.read_file(&files.file(entry.path.to_string())).await?;
+            let text = String::from_utf8_lossy(&text);
+            let release = text.lines().find_map(|line| line.strip_prefix("VERSION = \"")?.strip_suffix('"'));
+            if let Some(release) = release.filter(|release| is_too_old(release)) {
+                return Ok(Some(release.to_owned()));
+            }
+        }
+    }
+    Ok(None)
+}

@@ -11,7 +11,7 @@ use crate::request::{ListOrder, ReadLevel};
 pub enum AuditRequest {
     /// Lists a page of rows.
     List(AuditQuery),
-    /// Makes the cluster write rows, if it does not yet. Its nodes can't go back to the first release afterwards.
+    /// Adds the row `audit.start` to a log that has no row yet.
     Start,
 }
 
@@ -50,7 +50,7 @@ pub struct AuditPage {
     pub rows: Vec<AuditRow>,
     /// Where the next page begins, if there may be more rows.
     pub next: Option<u64>,
-    /// Whether the cluster writes rows. It does once it has used a feature that the first release lacks.
+    /// Whether the cluster writes rows: always true.
     pub is_started: bool,
     /// The last row that retention has removed, or sequence 0 if there is none. The chain continues from it.
     pub anchor: AuditLink,

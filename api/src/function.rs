@@ -71,7 +71,7 @@ pub struct FunctionDescription {
 /// The result of storing descriptions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FunctionsDescribed {
-    /// False if the cluster has not finished its upgrade, and no function has defaults. Nothing was stored then.
+    /// Whether the descriptions were accepted: always true.
     pub stored: bool,
 }
 

@@ -294,7 +294,7 @@ pub const FUNCTION_BYTES_MAX: usize = 128;
 /// Bytes of a function's result and its key's state together, and of the result of a local step. The libraries put a larger
 /// result into a file set.
 pub const VALUE_BYTES_MAX: usize = 1024 * 1024;
-/// Bytes of the message of a failed call. It also takes the place of [`VALUE_BYTES_MAX`] in a cluster of release 0.3.0, and for
+/// Bytes of the message of a failed call. It also takes the place of [`VALUE_BYTES_MAX`] for
 /// the results of tasks, of steps of runs, and of cached calls.
 pub const RESULT_BYTES_MAX: usize = 64 * 1024;
 /// Bytes that are kept of what one call prints, the last ones.

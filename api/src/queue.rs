@@ -1,7 +1,6 @@
 //! Operations on queues. New ones go here: the request, its reply, and its properties.
 //!
-//! The first release had a variant of [`crate::Request`] for each operation. Since then, each concept has one, with an enum of
-//! its own, so that an operation has all its parts in one file.
+//! Each concept has one variant of [`crate::Request`], with an enum of its own, so that an operation has all its parts in one file.
 
 mod limits;
 

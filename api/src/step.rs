@@ -93,7 +93,7 @@ pub struct RunStep {
     #[serde(default)]
     pub fingerprint: Option<String>,
     /// Whether the program uses a failure of the step as its result. Then the step does not run again in a later attempt, if
-    /// a further step was requested since its failure. It has no effect until an upgrade from 0.3.0 is finished.
+    /// a further step was requested since its failure.
     #[serde(default)]
     pub keeps_failure: bool,
 }

@@ -297,7 +297,7 @@ pub struct EventPublished {
     /// Definitions that read the event, and got no run because their owner has used up a quota.
     #[serde(default)]
     pub over_quota: Vec<String>,
-    /// Its number among the kept events of its team. None: it is not kept, because the cluster's upgrade is not finished.
+    /// Its number among the kept events of its team. None if it is not kept.
     #[serde(default)]
     pub number: Option<u64>,
     /// How many steps were waiting for its name and key.

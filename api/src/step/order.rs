@@ -18,13 +18,13 @@ pub struct RecordOrder {
     pub text: String,
     /// Steps that have lost a race, and are cancelled; at most `limits::LOSERS_MAX`.
     pub cancel: Vec<JobId>,
-    /// Whether the program can't go on without it. It then finishes an upgrade, or is refused.
+    /// Has no effect: the order is always recorded.
     pub required: bool,
 }
 
 /// The result of [`RecordOrder`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OrderRecorded {
-    /// False if nothing was done, because the upgrade of the cluster is not finished.
+    /// Whether the order is recorded: always true.
     pub recorded: bool,
 }

@@ -87,7 +87,7 @@ impl fmt::Display for JobState {
     }
 }
 
-/// Refines the state of a job. The first release has nine states, and its clients know no others.
+/// Refines the state of a job, which has only nine values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum JobPhase {

@@ -184,7 +184,7 @@ export type AuditLink = {
 export type AuditPage = {
   /** The last row that retention has removed, or sequence 0 if there is none. The chain continues from it. */
   anchor: AuditLink;
-  /** Whether the cluster writes rows. It does once it has used a feature that the first release lacks. */
+  /** Whether the cluster writes rows: always true. */
   is_started: boolean;
   /** The newest row, or the anchor if no row is kept. */
   newest: AuditLink;
@@ -898,7 +898,7 @@ export type EventPublished = {
   leaves_steps_out?: boolean;
   /** Definitions that read the event, and got no run because they are outside of the limits of the publisher's token. */
   left_out?: Array<string>;
-  /** Its number among the kept events of its team. None: it is not kept, because the cluster's upgrade is not finished. */
+  /** Its number among the kept events of its team. None if it is not kept. */
   number?: number | null;
   /** Definitions that read the event, and got no run because their owner has used up a quota. */
   over_quota?: Array<string>;
@@ -1266,7 +1266,7 @@ export type FunctionView = {
 
 /** The result of storing descriptions. */
 export type FunctionsDescribed = {
-  /** False if the cluster has not finished its upgrade, and no function has defaults. Nothing was stored then. */
+  /** Whether the descriptions were accepted: always true. */
   stored: boolean;
 };
 
@@ -1539,7 +1539,7 @@ export type JobPage = {
 /** A part of a job that has text. */
 export type JobPart = "name" | "error" | "input" | "result" | "output";
 
-/** Refines the state of a job. The first release has nine states, and its clients know no others. */
+/** Refines the state of a job, which has only nine values. */
 export type JobPhase = "waiting" | "closing" | "asked" | "sleeping" | "blocked" | "skipped";
 
 /** A job to be submitted: a command, or a function of a worker. All other fields have defaults. */
@@ -2309,7 +2309,7 @@ export type NewOrder = {
   fence: bigint;
   /** The length of the order before this text. What is there already is not appended again. */
   offset: number;
-  /** Whether the program can't go on without it. It then finishes an upgrade, or is refused. */
+  /** Has no effect: the order is always recorded. */
   required?: boolean;
   /** Up to 64 KiB of ASCII. Only the program reads it. */
   text: string;
@@ -2566,7 +2566,7 @@ export type OpenWorker = {
 
 /** The result of [`RecordOrder`]. */
 export type OrderRecorded = {
-  /** False if nothing was done, because the upgrade of the cluster is not finished. */
+  /** Whether the order is recorded: always true. */
   recorded: boolean;
 };
 

@@ -1,6 +1,6 @@
 //! The input and the result of a job, and who may read inputs.
 //!
-//! Releases 0.1 and 0.2 showed an input only to the worker that got it, so no role gains inputs: a token needs the permission.
+//! No role shows inputs by itself, except to the worker that gets them: a token needs the permission.
 
 use quorla_api::{
     ErrorBody, ErrorCode, FilesDigest, JobId, JobValue, JobView, LARGE_INPUT_PATH, LARGE_RESULT_PATH, ReadLevel, Reply,

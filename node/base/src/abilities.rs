@@ -25,7 +25,7 @@ const RUN_AS_ROOT: &str = "quorla.run-as-root";
 pub fn with_labels(mut configured: BTreeMap<String, String>, abilities: &Abilities) -> BTreeMap<String, String> {
     configured.extend(labels(abilities));
     for (label, value) in separation_labels(abilities.separation()) {
-        // A configuration of an earlier release may have left no room.
+        // The configured labels may leave no room.
         if configured.len() < limits::LABELS_MAX {
             configured.insert(label.to_owned(), value.to_owned());
         } else {

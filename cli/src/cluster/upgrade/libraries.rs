@@ -3,6 +3,8 @@
 //! Jobs stay with the version of a service that they began with, so a new library does not help those that wait. The cluster
 //! knows nothing about a library that is installed on a machine, or compiled into a program.
 
+use std::collections::BTreeMap;
+
 use quorla_client::version::is_too_old;
 use quorla_client::{Client, DEFAULT_TEAM, Error, Files};
 
@@ -24,21 +26,22 @@ pub(super) async fn too_old(client: &Client) -> Result<Vec<String>, Error> {
 
 async fn in_team(client: &Client, of_team: &str) -> Result<Vec<String>, Error> {
     let mut found = Vec::new();
-    for name in client.services().await?.into_iter().map(|service| service.name) {
-        let versions = client.service(&name).await?.versions;
-        for used in versions.into_iter().filter(|it| it.jobs + it.steps > 0 || it.instances > 0) {
-            let release = match old_library(client, &name, used.version).await {
-                Ok(Some(release)) => release,
-                // The version was removed meanwhile, or the caller may not read files.
-                Ok(None) | Err(Error::Refused(_)) => continue,
+    for service in client.services().await? {
+        let name = &service.name;
+        let with_jobs = client.service(name).await?.versions;
+        let mut jobs: BTreeMap<u32, u64> = with_jobs.iter().map(|it| (it.version, it.jobs + it.steps)).collect();
+        if service.wanted > 0 {
+            jobs.entry(service.version).or_default();
+        }
+        for (version, jobs) in jobs {
+            match old_library(client, name, version).await {
+                Ok(Some(release)) => found.push(format!(
+                    "version {version} of the service {name}{of_team} has the library {release} (jobs and steps: {jobs})"
+                )),
+                // A refusal means that the version was removed meanwhile, or that the caller may not read files.
+                Ok(None) | Err(Error::Refused(_)) => {}
                 Err(error) => return Err(error),
-            };
-            found.push(format!(
-                "version {} of the service {name}{of_team} has the library {release} (jobs: {}, instances: {})",
-                used.version,
-                used.jobs + used.steps,
-                used.instances,
-            ));
+            }
         }
     }
     Ok(found)

@@ -380,9 +380,7 @@ class EventPublished(TypedDict):
     token.
     """
     number: int | None
-    """Its number among the kept events of its team. None: it is not kept, because the cluster's upgrade is not
-    finished.
-    """
+    """Its number among the kept events of its team. None if it is not kept."""
     over_quota: list[str]
     """Definitions that read the event, and got no run because their owner has used up a quota."""
     paused: list[str]

@@ -252,7 +252,7 @@ struct NewOrder {
     /// The jobs of up to 32 steps that have lost a race, and are cancelled.
     #[serde(default)]
     cancel: Vec<JobId>,
-    /// Whether the program can't go on without it. It then finishes an upgrade, or is refused.
+    /// Has no effect: the order is always recorded.
     #[serde(default)]
     required: bool,
 }

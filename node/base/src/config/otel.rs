@@ -1,6 +1,6 @@
 //! OpenTelemetry's variables, as values of `[traces]`. They replace those of the file.
 //!
-//! Platforms set them for all programs, and earlier releases ignored them. So a value that Quorla can't use gets a warning and
+//! Platforms set them for all programs. So a value that Quorla can't use gets a warning and
 //! turns traces off, but never keeps the node from starting.
 
 use std::collections::BTreeMap;

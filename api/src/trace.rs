@@ -13,7 +13,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::definition::DefinitionRequest;
 use crate::ids::JobId;
 use crate::request::Request;
-use crate::step::StepRequest;
 
 /// The variable with the [`Traceparent`] of a process.
 pub const TRACEPARENT_VARIABLE: &str = "TRACEPARENT";

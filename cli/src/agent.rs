@@ -4,7 +4,7 @@ mod state;
 
 use clap::{Args, Subcommand};
 use quorla_client::amount::size;
-use quorla_client::{Client, FunctionKey, KeySummary, KeyView, KeysQuery, StateVersion};
+use quorla_client::{FunctionKey, KeySummary, KeyView, KeysQuery, StateVersion};
 
 use crate::exit::Exit;
 use crate::fault::Fault;

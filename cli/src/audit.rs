@@ -95,7 +95,7 @@ async fn list(arguments: List, client: &Client, output: &Output) -> Result<Docum
     }
 }
 
-async fn verify(against: Option<String>, client: &Client, output: &Output) -> Result<Document, Fault> {
+async fn verify(against: Option<String>, client: &Client) -> Result<Document, Fault> {
     let broken = |why: Broken| {
         Fault::new(Exit::OTHER, "audit_broken", format!("verify the audit log: {why}"))
             .hint("Compare it with the log on the other voters, and in a backup.")

@@ -70,4 +70,3 @@ pub use defect::Defect;
 pub use event::Event;
 pub use ledger::{Applied, CorruptRecord, Entry, Ledger, NodeView, Records, Signals, Tables};
 pub use reply::{Refusal, Rejection, Reply};
-pub use worker::offers_several_versions;

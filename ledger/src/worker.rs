@@ -60,8 +60,7 @@ pub(crate) fn describes_several_versions(functions: &[FunctionDescription]) -> b
 }
 
 /// Whether a worker with these labels offers several versions of one function.
-#[must_use]
-pub fn offers_several_versions(labels: &BTreeMap<String, String>) -> bool {
+pub(crate) fn offers_several_versions(labels: &BTreeMap<String, String>) -> bool {
     labels.iter().any(|(label, versions)| names_function(label) && versions.contains(Function::VERSIONS_SEPARATOR))
 }
 

@@ -9,12 +9,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::cost::Budget;
-use crate::definition::DefinitionRequest;
 use crate::job::{JobRequest, Restart, RetryPolicy, Timeouts};
 use crate::limits::FUNCTION_LABELS_MAX;
 use crate::refusal::{ErrorBody, ErrorCode};
-use crate::request::Request;
-use crate::step::StepRequest;
 
 /// Settings for the calls of a function. A call's own setting wins.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -1,8 +1,8 @@
 //! Calls about queues, and about pausing and resuming jobs and queues.
 
 use quorla_api::{
-    ErrorCode, JobId, LimitQueue, PauseJob, PauseQueue, Paused, QueueLimits, QueuePage, QueueReply, QueueRequest,
-    QueueView, QueuesQuery, Reply, Request, RetainQueue, ShareQueue,
+    JobId, LimitQueue, PauseJob, PauseQueue, Paused, QueueLimits, QueuePage, QueueReply, QueueRequest, QueueView,
+    QueuesQuery, Reply, Request, RetainQueue, ShareQueue,
 };
 
 use super::{Client, call_for, foreign};

@@ -19,7 +19,6 @@ use quorla_ledger::{
     audit::AuditCommand,
     ids::{Fence, NodeId},
     record::{Course, JobRecord, JobState},
-    reply::Refusal,
 };
 use quorla_node_base::clock::millis;
 use quorla_node_http::{
@@ -93,7 +92,7 @@ impl ExecAnswers {
             permission::check(&self.ledger, &reading, caller, scope, &record)
                 .map_err(|error| ErrorBody { message: format!("{attempted}: {}", error.message), ..error })?;
             guard::check_exec(&self.ledger, &reading, attempted, Sender::of(caller), &record)?;
-            self.check_runs_process(attempted, &record)?;
+            Self::check_runs_process(attempted, &record)?;
             if let Some(placed) = record.state.placed().map(|placed| (placed.node, placed.fence)) {
                 drop(reading);
                 let exec = tokio::select! {
@@ -121,7 +120,7 @@ impl ExecAnswers {
     }
 
     /// Refuses a job that will never have a process which a node can enter.
-    fn check_runs_process(&self, attempted: &str, record: &JobRecord) -> ApiResult<()> {
+    fn check_runs_process(attempted: &str, record: &JobRecord) -> ApiResult<()> {
         let job = record.id;
         // The name of a service finds the job of its last update.
         if record.updated_service().is_some() {

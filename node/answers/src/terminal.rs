@@ -17,7 +17,6 @@ use quorla_api::{
     words::who,
 };
 use quorla_ledger::{
-    Ledger,
     audit::AuditCommand,
     ids::{Fence, JobId, NodeId},
     record::{Course, JobRecord},

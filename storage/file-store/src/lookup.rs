@@ -9,7 +9,7 @@ use quorla_file_sets::{Layer, Links, List, Overlap, Piece, Tree};
 use quorla_ledger::array::{ArrayProgress, ArrayRecord, task_record};
 use quorla_ledger::files::{FilesRefusal, NameRecord, OutputRecord, Owner, SetRecord, decode, team_of_job};
 use quorla_ledger::ids::{Fence, JobId, TeamId};
-use quorla_ledger::record::{JobRecord, JobState, MetaRecord};
+use quorla_ledger::record::{JobRecord, JobState};
 use quorla_ledger::{Records as _, Refusal, tables};
 
 use crate::cluster::View;

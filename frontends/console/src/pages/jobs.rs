@@ -4,9 +4,7 @@ pub(crate) mod bulk;
 pub(crate) mod filter;
 
 use maud::{Markup, html};
-use quorla_client::{
-    ErrorBody, ErrorCode, JobId, JobPage, JobSummary, ListQuery, PrefixQuery, Reply, Request, canonical_prefix,
-};
+use quorla_client::{ErrorBody, JobId, JobPage, JobSummary, ListQuery, PrefixQuery, Reply, Request, canonical_prefix};
 
 use crate::team;
 use crate::{

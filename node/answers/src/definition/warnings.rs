@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorla_api::{ClusterEvent, Definition, DefinitionStep, JobRequest, Restart, ResultTest, TeamId, Trigger, When};
+use quorla_api::{Definition, DefinitionStep, JobRequest, Restart, ResultTest, TeamId, Trigger, When};
 use quorla_ledger::{Ledger, array::PLACEHOLDER, ids::Principal, service::Watched, units::Millis};
 
 use crate::{

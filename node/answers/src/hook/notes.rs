@@ -9,10 +9,7 @@ use std::{
 };
 
 use quorla_api::{SkipReason, TeamId, limits::HOOK_NOTE_EVERY_MS};
-use quorla_ledger::{
-    Ledger,
-    command::{Command, DefinitionCommand},
-};
+use quorla_ledger::command::{Command, DefinitionCommand};
 use quorla_node_base::clock::SystemClock;
 use quorla_node_network::hook::ATTEMPT;
 

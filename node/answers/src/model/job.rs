@@ -7,7 +7,6 @@ use quorla_api::{
     RequestId, Wait, limits::MODEL_QUEUE_MS_MAX,
 };
 use quorla_ledger::{
-    Ledger,
     command::{self, Command, RequestStep},
     reply::{self, Refusal},
     shared_input::PartDigest,

@@ -8,7 +8,6 @@ use quorla_api::{
 };
 use quorla_ledger::{
     audit::AuditHead,
-    record::MetaRecord,
     tables::{self, Table},
     team::TeamRecord,
 };
@@ -19,7 +18,6 @@ use crate::result::ApiResult;
 impl Reading {
     pub(crate) fn audit_page(&self, query: &AuditQuery) -> ApiResult<AuditPage> {
         let AuditHead { anchor, newest, .. } = self.record(&tables::AUDIT_HEAD)?.unwrap_or_default();
-        let meta: MetaRecord = self.record(&tables::META)?.unwrap_or_default();
         let mut room = query.limit.unwrap_or(AUDIT_LISTED_MAX).clamp(1, AUDIT_LISTED_MAX);
         let mut rows = Vec::new();
         let mut next = None;

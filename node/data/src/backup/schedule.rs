@@ -13,7 +13,6 @@ use futures::future::BoxFuture;
 use quorla_actors::leader_tasks::LeaderTask;
 use quorla_consensus::{Consensus, Lane, ReadLevel};
 use quorla_ledger::{
-    Ledger,
     codec::encode_command,
     files::{BackupNote, FilesCommand},
     units::{Bytes, Millis},

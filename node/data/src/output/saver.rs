@@ -10,7 +10,7 @@ use std::{
 use futures::{StreamExt as _, stream};
 use quorla_client::files::{self, Root, ScanOptions};
 use quorla_file_store::PieceSource;
-use quorla_ledger::{Ledger, erasure::Belongings, files::Owner};
+use quorla_ledger::{erasure::Belongings, files::Owner};
 use quorla_node_base::config::Config;
 use quorla_node_network::source::Source;
 use quorla_output_store::{Due, OutputStore, metrics::OUTPUT_SAVES_FAILED};

@@ -13,7 +13,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::definition::DefinitionRequest;
 use crate::ids::JobId;
 use crate::request::Request;
-use crate::step::StepRequest;
 
 /// The variable with the [`Traceparent`] of a process.
 pub const TRACEPARENT_VARIABLE: &str = "TRACEPARENT";
@@ -191,14 +190,6 @@ impl Request {
                 | Self::SubmitGraph(_)
                 | Self::Definition(DefinitionRequest::Run(_) | DefinitionRequest::Publish(_))
         )
-    }
-
-    /// R59: removes what older nodes can't read.
-    pub fn drop_traceparent(&mut self) {
-        self.each_traceparent(|own| *own = None);
-        if let Self::Step(StepRequest::Run(step)) = self {
-            step.job.traceparent = None;
-        }
     }
 
     fn each_traceparent(&mut self, change: impl Fn(&mut Option<Traceparent>)) {

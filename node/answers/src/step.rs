@@ -32,7 +32,7 @@ use crate::{
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    view::{JobViews, failure::uses_clean_up, list_row},
+    view::{JobViews, list_row},
     wait::JobWaits,
 };
 
@@ -103,8 +103,7 @@ impl StepAnswers {
 
     async fn await_steps(&self, attempt: &str, scope: Scope, awaited: AwaitSteps) -> IndexedResult<StepsAwaited> {
         let AwaitSteps { requester, fence, steps, any } = awaited;
-        // R59: until then, the job waits for all of them.
-        let any = any && steps.len() > 1 && uses_clean_up(&self.ledger);
+        let any = any && steps.len() > 1;
         self.check_may_suspend(attempt, scope, requester).await?;
         let requester = Requester { job: requester, fence: Fence(fence) };
         let command = Command::AwaitSteps(command::AwaitSteps { requester, steps, any });

@@ -23,7 +23,7 @@ use crate::{
     reading::Reading,
     result::ApiResult,
     scope::Scope,
-    view::{JobViews, keeps_traces},
+    view::JobViews,
 };
 
 const ATTEMPT: &str = "build spans";
@@ -96,10 +96,6 @@ impl SpanSender {
                     if looks > LOOKS_TO_SETTLE {
                         *self.led_at() = Some(now);
                     }
-                    // Not earlier, because a new cluster is just being founded.
-                    if looks == LOOKS_TO_SETTLE + 1 && !keeps_traces(&self.ledger) {
-                        tracing::warn!("jobs have no traces until `quorla cluster upgrade finish` has run");
-                    }
                 }
                 Err(error) => tracing::debug!(error = error.message, "spans were not built, and will be tried again"),
             }
@@ -129,9 +125,6 @@ impl SpanSender {
     async fn catch_up(&self, next_event: &mut Option<u64>) -> ApiResult<()> {
         let reading = self.ledger.read(Scope::NODE, ATTEMPT, ReadLevel::Stale).await?;
         let kept = reading.events_kept()?;
-        if !keeps_traces(&self.ledger) {
-            return Ok(());
-        }
         let oldest = kept.start.max(kept.end.saturating_sub(EVENTS_BEHIND_MAX));
         let mut next = match *next_event {
             Some(next) => next,

@@ -1,6 +1,6 @@
 //! The input and the result of a job, and who may read inputs.
 //!
-//! Releases 0.1 and 0.2 showed an input only to the worker that got it, so no role gains inputs: a token needs the permission.
+//! No role shows inputs by itself, except to the worker that gets them: a token needs the permission.
 
 use quorla_api::{
     ErrorBody, ErrorCode, FilesDigest, JobId, JobValue, JobView, LARGE_INPUT_PATH, LARGE_RESULT_PATH, ReadLevel, Reply,
@@ -130,7 +130,7 @@ pub(super) fn with_large_input(reply: &mut Reply) -> Vec<&mut JobView> {
 }
 
 /// The jobs in a reply whose terms pass this test.
-pub(super) fn jobs_with(reply: &mut Reply, test: impl Fn(&quorla_api::JobTerms) -> bool) -> Vec<&mut JobView> {
+fn jobs_with(reply: &mut Reply, test: impl Fn(&quorla_api::JobTerms) -> bool) -> Vec<&mut JobView> {
     let has_one = |job: &&mut JobView| job.terms.as_deref().is_some_and(&test);
     let job = match reply {
         Reply::Job(job) | Reply::Waited(job) => Some(&mut **job),

@@ -19,14 +19,12 @@ use quorla_api::{
     Progress as ShownProgress, QuestionView, Tail as ShownTail, TraceView, Usage,
 };
 use quorla_ledger::{
-    Ledger,
     cache::NO_NODE,
     ids::NodeId,
     outcome::{Deadline, Exit, Failure, Progress, StopCause, Tail},
     question::Question,
     record::{AttemptRecord, Course, JobRecord, JobState, Pause, Placed},
     spec::{After, JobSpec, Timeouts, When},
-    version::TRACES,
 };
 use quorla_node_base::config::TRACE_ID;
 use quorla_traces::Tracer;
@@ -77,7 +75,7 @@ impl JobViews {
         }
         shown.reason = shown.reason.or_else(|| why_array_waits(&self.ledger, &kept));
         add_costs(&self.ledger, reading, &mut shown)?;
-        shown.trace = trace_view(&self.ledger, &self.about, Some(kept.record.lineage()));
+        shown.trace = trace_view(&self.about, Some(kept.record.lineage()));
         Ok(Some(shown))
     }
 
@@ -127,7 +125,7 @@ impl JobViews {
         failure::complete(reading, record, list.as_ref(), &mut shown)?;
         add_costs(&self.ledger, reading, &mut shown)?;
         add_budget(record, &mut shown);
-        shown.trace = trace_view(&self.ledger, &self.about, reading.lineage(record)?);
+        shown.trace = trace_view(&self.about, reading.lineage(record)?);
         Ok(shown)
     }
 
@@ -311,7 +309,7 @@ pub(crate) const fn state(state: &JobState) -> Shown {
     }
 }
 
-/// The job's phase, which clients of the first release don't get.
+/// The job's phase.
 fn phase(record: &JobRecord) -> Option<JobPhase> {
     match &record.state {
         JobState::Waiting { .. } => Some(JobPhase::Waiting),
@@ -500,16 +498,11 @@ pub(crate) fn summary_of(reading: &Reading, job: JobId) -> ApiResult<Option<JobS
 }
 
 /// The trace of a job, if this node sends spans or the job's caller has named one.
-fn trace_view(ledger: &LedgerHandle, about: &About, lineage: Option<Lineage>) -> Option<Box<TraceView>> {
+fn trace_view(about: &About, lineage: Option<Lineage>) -> Option<Box<TraceView>> {
     let lineage = lineage?;
-    let sampler = about.tracer.as_ref().filter(|_| keeps_traces(ledger)).map(Tracer::sampler);
+    let sampler = about.tracer.as_ref().map(Tracer::sampler);
     let sampled = sampler.map(|sampler| sampler.samples(lineage)).or(lineage.caller.map(|(_, sampled)| sampled))?;
     let id = lineage.trace.to_string();
     let url = about.trace_url.as_ref().filter(|_| sampled).map(|url| url.replace(TRACE_ID, &id));
     Some(Box::new(TraceView { id, sampled, url }))
-}
-
-/// R59: whether the cluster uses the version in which jobs have traces.
-pub(crate) fn keeps_traces(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(Ledger::command_version) >= TRACES
 }

@@ -299,8 +299,6 @@ class QueueView(TypedDict):
     """When the oldest job that waits for a node was accepted. `None` if no job waits."""
     paused: dict[str, Any] | None
     """Who paused it, if it is paused."""
-    pausing: int
-    """The former name of `delayed`."""
     retention_ms: int | None
     """For how many milliseconds its ended jobs are kept, if that is not `retention.hot`."""
     running: int
@@ -382,9 +380,7 @@ class EventPublished(TypedDict):
     token.
     """
     number: int | None
-    """Its number among the kept events of its team. None: it is not kept, because the cluster's upgrade is not
-    finished.
-    """
+    """Its number among the kept events of its team. None if it is not kept."""
     over_quota: list[str]
     """Definitions that read the event, and got no run because their owner has used up a quota."""
     paused: list[str]

@@ -8,10 +8,8 @@ use quorla_api::{
 };
 use quorla_ledger::{
     audit::AuditHead,
-    record::MetaRecord,
     tables::{self, Table},
     team::TeamRecord,
-    version::RECORDS_PEOPLE,
 };
 
 use super::{Reading, decode, unreadable};
@@ -20,7 +18,6 @@ use crate::result::ApiResult;
 impl Reading {
     pub(crate) fn audit_page(&self, query: &AuditQuery) -> ApiResult<AuditPage> {
         let AuditHead { anchor, newest, .. } = self.record(&tables::AUDIT_HEAD)?.unwrap_or_default();
-        let meta: MetaRecord = self.record(&tables::META)?.unwrap_or_default();
         let mut room = query.limit.unwrap_or(AUDIT_LISTED_MAX).clamp(1, AUDIT_LISTED_MAX);
         let mut rows = Vec::new();
         let mut next = None;
@@ -49,7 +46,7 @@ impl Reading {
             }
         };
         walked.map_err(|error| unreadable(&error))?;
-        Ok(AuditPage { rows, next, is_started: meta.command_version >= RECORDS_PEOPLE, anchor, newest })
+        Ok(AuditPage { rows, next, is_started: true, anchor, newest })
     }
 
     /// Rows name their team. A removed team may have had the same name, and the rows without one include the cluster's own.

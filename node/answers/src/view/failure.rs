@@ -7,10 +7,9 @@ use quorla_ledger::{
     record::{JobRecord, JobState},
     step::{CleanUp, CleanUpStage, FailedUndo, Occasion, StepList},
     units::Millis,
-    version::CLEAN_UP,
 };
 
-use crate::{handle::LedgerHandle, reading::Reading, result::ApiResult};
+use crate::{reading::Reading, result::ApiResult};
 
 /// The exit codes of `quorla job run` for jobs that have none of their own.
 const TIMED_OUT: u8 = 124;
@@ -18,11 +17,6 @@ const FAILED: u8 = 125;
 const CANCELLED: u8 = 130;
 /// Shells add it to the number of a signal.
 const SIGNALLED: i32 = 128;
-
-/// The limit that the ledger has now for a result and a state together.
-pub(crate) fn value_bytes_max(ledger: &LedgerHandle) -> usize {
-    ledger.inspect(|ledger| quorla_ledger::version::value_bytes_max(ledger.command_version()))
-}
 
 /// The failure of a call whose result can't be recorded. Another attempt would fail in the same way.
 pub(crate) fn unfit_result(message: &str) -> Box<JobFailure> {
@@ -122,9 +116,4 @@ pub(super) fn reason_of_clean_up(record: &JobRecord) -> Option<&'static str> {
         _ if is_skipped(record) => Some("it was skipped, because its job did not fail"),
         _ => None,
     }
-}
-
-/// R59: whether the cluster uses the version that has clean-up steps, fingerprints and shaped failures.
-pub(crate) fn uses_clean_up(ledger: &LedgerHandle) -> bool {
-    ledger.inspect(|ledger| ledger.command_version() >= CLEAN_UP)
 }

@@ -75,7 +75,7 @@ fn circle_through(start: &str, uses: &Uses<'_>) -> Option<Vec<Finding>> {
                 return Some(chain);
             }
             if seen.insert(*used) {
-                open.push_back((used, chain));
+                open.push_back((*used, chain));
             }
         }
     }
@@ -94,7 +94,7 @@ fn exported_from<'s>(root: &'s Source, name: &str) -> Option<&'s str> {
 fn used_by<'s>(source: &'s Source, path: &str) -> Vec<(usize, &'s str)> {
     let up_to_root = ["super", "::"].repeat(path.split('/').count());
     let mut used = Vec::new();
-    for root in [&["crate", "::"], up_to_root.as_slice()] {
+    for root in [["crate", "::"].as_slice(), up_to_root.as_slice()] {
         for index in source.find(root).into_iter().filter(|&index| !source.tokens[index].in_tests) {
             used.extend(used_at(&source.tokens[index + root.len()..]).into_iter().map(|name| (index, name)));
         }

@@ -40,7 +40,7 @@ impl ArrayRecord {
 impl<R: Records> Transaction<'_, R> {
     /// The trace of a new step of this job or run. It is stored, because the step may outlive that record or leave its tree.
     pub(crate) fn lineage_below(&self, whole: &JobRecord) -> Option<Lineage> {
-        let own = !self.replays_before(TRACES).then(|| whole.lineage(&|key| self.read_bytes(key)));
+        let own = (!self.replays_before(TRACES)).then(|| whole.lineage(&|key| self.read_bytes(key)));
         own.flatten().map(|lineage| lineage.below(whole.id))
     }
 }

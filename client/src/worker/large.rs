@@ -81,14 +81,10 @@ pub(crate) async fn store_result(
     }
     let files = if result_sets.len() == 1 { result_sets.pop() } else { None };
     let mut saved = Saved { files, result_sets, ..Saved::default() };
-    let is_large = result.len() > room;
-    let result = if is_large {
+    let result = if result.len() > room {
         let uploaded = Box::pin(client.upload_bytes(LARGE_RESULT_PATH, result.into_bytes())).await?;
         saved.large_result = Some(uploaded.digest);
         Payload::default()
-    } else if is_large {
-        let why = format!("it is {} bytes, and RESULT_BYTES_MAX leaves room for {room}", result.len());
-        return Err(unfit_result(&why));
     } else {
         result
     };

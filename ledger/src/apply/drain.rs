@@ -31,7 +31,7 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         let mut record = self.node(node)?.record.clone();
-        let by = !self.replays_before(RECORDS_PEOPLE).then_some(request.principal);
+        let by = (!self.replays_before(RECORDS_PEOPLE)).then_some(request.principal);
         let drain = drain.map(|order| Drain::ordered(record.drain.as_ref(), order, by, self.now()));
         if record.drain != drain {
             let draining = drain.is_some();

@@ -204,7 +204,7 @@ impl<R: Records> Transaction<'_, R> {
                 Ok(job_id) => published.runs.push(EventRun { definition: reader.name, job_id }),
                 // The quota of one reader's owner must not keep the event from the others.
                 Err(Refusal::Token(_)) => {
-                    published.over_quota.extend(!self.replays_before(READERS_LEFT_OUT).then(|| reader.name.clone()));
+                    published.over_quota.extend((!self.replays_before(READERS_LEFT_OUT)).then(|| reader.name.clone()));
                     self.note_dropped(reader, SkipReason::QuotaIsUsed);
                 }
                 // The digests of named file sets may take the last bytes that were free.

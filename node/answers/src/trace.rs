@@ -17,14 +17,7 @@ use quorla_ledger::{Event, ids::Fence, units::Millis};
 use quorla_traces::{ForgottenAttempt, TracedJob, Tracer};
 use tokio::time::{sleep, timeout};
 
-use crate::{
-    handle::LedgerHandle,
-    parts::Parts,
-    reading::Reading,
-    result::ApiResult,
-    scope::Scope,
-    view::JobViews,
-};
+use crate::{handle::LedgerHandle, parts::Parts, reading::Reading, result::ApiResult, scope::Scope, view::JobViews};
 
 const ATTEMPT: &str = "build spans";
 /// The polling interval. Polling after each entry would slow down all jobs.

@@ -151,7 +151,7 @@ impl<R: Records> Transaction<'_, R> {
         self.check_slot(&requester, &slot, &spec, terms.as_deref())?;
         let kind = terms.as_mut().map(|terms| std::mem::take(&mut terms.kind));
         let undo = terms.as_mut().and_then(|terms| terms.undo.take());
-        if matches!(kind, Some(StepKind::Local(None))) && !(undo.is_some() && !self.replays_before(EFFECTS_UNDONE)) {
+        if matches!(kind, Some(StepKind::Local(None))) && (undo.is_none() || self.replays_before(EFFECTS_UNDONE)) {
             return Ok(Reply::Step(StepOutcome::MustRun));
         }
         let has_labels = kind.as_ref().map(|_| self.inherit_labels(&requester, attempt.fence, &mut spec));
@@ -215,7 +215,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     fn past(&self, requester: &JobRecord, slot: &StepSlot, (name, count): (&str, u32), spec: &JobSpec) -> Option<Past> {
-        !self.replays_before(EFFECTS_UNDONE).then(|| match &slot.former {
+        (!self.replays_before(EFFECTS_UNDONE)).then(|| match &slot.former {
             Some(former) => self.past_in_list(former, slot.is_afresh),
             None => self.past_in_earlier_runs(requester, name, count, spec),
         })

@@ -26,8 +26,7 @@ use crate::{
     scope::Scope,
     step::{StepAnswers, question},
     submit::seed,
-    view,
-    worker,
+    view, worker,
 };
 
 /// If a step has no slot after this long, it has to wait for one, and so does the job that requested it.

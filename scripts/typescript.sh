@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Checks and tests the TypeScript library (`test`), with QUORLA_TESTS_PROGRAM. `types` generates its JSON types from the
-# OpenAPI document. `surface VERSION` records its public interface for a release.
-# `build` only compiles it, and `prepare` only installs its packages.
+# OpenAPI document. `build` only compiles it, and `prepare` only installs its packages.
 #
 # Without Node.js or Python, the parts of `make test` are left out (scripts/needs.sh), and the other actions fail.
 set -euo pipefail
@@ -24,7 +23,6 @@ PATH=$PWD/node_modules/.bin:$PATH
 rm -rf dist build
 case "$what" in
     build) tsc -p src ;;
-    surface) tsc -p src && tsc -p tests && node build/record-surface.js "$2" ;;
     # The library may already use types that are yet to be generated.
     types) tsc -p src --noCheck && tsc -p tests --noCheck && node build/renew-types.js ;;
     test)

@@ -251,9 +251,6 @@ fn negative_value_error(words: &[OsString], error: &clap::Error) -> Option<clap:
 }
 
 #[cfg(test)]
-mod released;
-
-#[cfg(test)]
 mod tests {
     use clap::CommandFactory as _;
 

@@ -10,9 +10,9 @@ const SKIPPED: &[&str] = &["target", ".git", ".tools", "node_modules", "__pycach
 const TEXT: &[&str] =
     &["rs", "toml", "md", "sh", "cc", "py", "ts", "yml", "yaml", "json", "service", "run", "Makefile", "Dockerfile"];
 
-/// All Rust files: path relative to the root, and text. What belongs to a release stays as it was, whatever the rules are.
+/// All Rust files: path relative to the root, and text.
 pub(super) fn rust_files() -> Vec<(String, String)> {
-    text_files().into_iter().filter(|(path, _)| path.ends_with(".rs") && !is_released(path)).collect()
+    text_files().into_iter().filter(|(path, _)| path.ends_with(".rs")).collect()
 }
 
 /// Whether the file lies in the folder of a release.

@@ -18,11 +18,6 @@ def texts(pattern: str) -> Iterator[str]:
             yield file.read_text().partition("\n#[cfg(test)]\nmod tests")[0]
 
 
-def metrics() -> set[str]:
-    """The names of all metrics."""
-    return {name for text in metric_files() for name in re.findall(r'(?:=|name:) "(quorla_\w+)"', text)}
-
-
 def metric_files() -> list[str]:
     """The files that declare metrics."""
     return [text for pattern in ("metrics.rs", "metrics/*.rs") for text in texts(pattern)]
@@ -39,10 +34,3 @@ def error_codes() -> set[str]:
         found.update(re.findall(r'(?:Fault|Problem)::new\(\s*[^,]+,\s*"([a-z_]+)"', text))
         found.update(re.findall(r'\(\s*(?:[45]\d\d|Exit::\w+|"code".to_owned\(\)),\s*"([a-z_]+)"', text))
     return found
-
-
-def event_kinds() -> list[str]:
-    """The kinds of events that a cluster tells."""
-    listed = re.search(r"const KINDS: .*? = &\[(.*?)\];", "".join(texts("view/history.rs")), re.DOTALL)
-    assert listed, "the list of kinds is somewhere else"
-    return re.findall(r"\w+", listed[1])

@@ -10,7 +10,6 @@ mod golden;
 mod outcomes;
 mod pipelining;
 mod redirects;
-mod released;
 mod renewal;
 mod server;
 mod trust;

@@ -16,8 +16,6 @@ import { DevCluster, type DevOptions } from "quorla/testing";
 
 export const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
 export const ROOT = join(PACKAGE, "../..");
-/** Has a folder for each release. */
-export const RELEASED = join(ROOT, "tests/released");
 export const PROGRAM = process.env.QUORLA_TESTS_PROGRAM ?? "";
 export const PYTHON = process.env.QUORLA_TESTS_PYTHON ?? "python3";
 /** Only what hangs takes as long. */

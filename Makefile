@@ -170,15 +170,9 @@ check-macos: ## on Linux: whether that program compiles for both processors of m
 test-ops: ## the Helm chart, the Compose file and the workflows, checked by their own tools (needs micromamba)
 	@scripts/ops.sh check
 
-surface: build ## at a release: records its public interface in tests/released/VERSION
-	@$(with_dev_program) scripts/python.sh surface \
-	  '$(or $(VERSION),$(error name the release: make surface VERSION=0.4.0))'
-	@scripts/typescript.sh surface '$(VERSION)'
-	@$(in_env) QUORLA_SURFACE="$$PWD/tests/released/$(VERSION)" cargo test --workspace --lib released_command_lines
-
-stored: build ## at a release: records a sample of all that it stores in tests/released/VERSION
-	@$(in_env) QUORLA_KEEP_STORED_IN="$$PWD/tests/released/$(or $(VERSION),$(error name the release: make stored VERSION=0.4.0))" \
-	  cargo test --workspace --test all stored::one_of_everything
+stored: build ## at a release: records its formats, and samples of all that it stores, in tests/released/VERSION
+	@$(with_dev_program) scripts/python.sh record '$(or $(VERSION),$(error name the release: make stored VERSION=0.5.0))'
+	@$(in_env) QUORLA_KEEP_STORED_IN="$$PWD/tests/released/$(VERSION)" cargo test --workspace --test all stored::one_of_everything
 
 released: ## builds the newest release (or VERSION) from its commit, for the upgrade tests
 	@scripts/released.sh $(VERSION)
@@ -353,7 +347,7 @@ prove-upgrade: build release $(if $(QUORLA_TESTS_RELEASED),,released) ## a clust
 	@$(in_env) QUORLA_TESTS_LONG=1 QUORLA_TESTS_RELEASED=$${QUORLA_TESTS_RELEASED:-$$(realpath $(target)/released)} $(with_release_program) \
 	  cargo nextest run --workspace --profile long -j1 -E 'test(/^cluster::upgrade::a_/)'
 
-prove-encryption: build release $(if $(QUORLA_TESTS_RELEASED),,released) ## a cluster of 0.3.0 is upgraded, encrypted, rotated and restored under 10,000 jobs
+prove-encryption: build release $(if $(QUORLA_TESTS_RELEASED),,released) ## a cluster of the newest release is upgraded, encrypted, rotated and restored under 10,000 jobs
 	@$(in_env) QUORLA_TESTS_LONG=1 QUORLA_TESTS_RELEASED=$${QUORLA_TESTS_RELEASED:-$$(realpath $(target)/released)} $(with_release_program) \
 	  cargo nextest run --workspace --profile long --no-capture -E 'test(/^cluster::upgrade::encrypted::/)'
 

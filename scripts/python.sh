@@ -6,7 +6,7 @@
 #   python.sh only ARGUMENTS    runs pytest with these arguments
 #   python.sh api               tests the HTTP API against its OpenAPI document
 #   python.sh laptop REMOTE     times the way from a laptop to two clusters, with the command line without the server
-#   python.sh surface VERSION   records the public interface of a release
+#   python.sh record VERSION    records the formats and the killed nodes of a release
 #   python.sh types             generates the JSON types of the library from the OpenAPI document
 #   python.sh guides [PAGES]    renews the output that the pages of the manual show
 #   python.sh reference         renews the generated pages of the manual
@@ -82,7 +82,7 @@ case "$what" in
     prepare) ;;
     api) "$python" tests/api.py ;;
     laptop) "$python" tests/laptop.py "${@:2}" ;;
-    surface) "$python" tests/surface.py "$2" ;;
+    record) "$python" tests/record.py "$2" "$QUORLA_TESTS_PROGRAM" ;;
     types) "$python" tests/python_types.py ;;
     guides) "$python" tests/guide.py "${@:2}" ;;
     reference) "$python" tests/reference.py ;;

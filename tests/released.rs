@@ -1,6 +1,6 @@
 //! Checks that today's sources keep what each release promised. `tests/released/` has a folder for each.
 //!
-//! What a running program offers is compared by `client/python/tests/test_released.py`.
+//! `client/python/tests/test_released.py` checks the formats, and runs the manual of the last release.
 
 mod config;
 mod golden;

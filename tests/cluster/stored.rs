@@ -1,12 +1,13 @@
 //! Data that released versions stored opens completely: today's program shows all of it as the released one did, and
-//! continues with it (R28). The program of that release can read it afterwards, as long as no newer feature was used.
+//! continues with it (R28). The last release can read its own data afterwards, as long as no newer feature was used.
 //!
 //! Retention would delete most of it after a week, and its certificates end after 90 days. So nodes and commands run with the
 //! clock of the day on which it was stored.
 
 mod everything;
+mod killed;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::Path;
 
@@ -48,29 +49,36 @@ const NODE: &[&str] = &[
     "--set=resources.memory=18955152384B",
     "--set=resources.slots=8",
 ];
-/// Without `BudgetRechecks`, whose records last only until the leader has seen them.
-const TABLES_OF_VERSION_3: &[Table] = &[
+/// Tables since version 3 that must have a record. The workload of the killed nodes fills those of requests to models.
+const NEWER_TABLES: &[Table] = &[
     Table::Archive,
     Table::Budgets,
     Table::Cached,
     Table::CachedUntil,
     Table::CostSums,
+    Table::FailedUndos,
     Table::FileSets,
     Table::FilesCharged,
     Table::FilesHead,
     Table::FilesNames,
     Table::Functions,
+    Table::KeptEntries,
+    Table::KeptHeads,
+    Table::NamedJobs,
     Table::SavedOutputs,
     Table::Services,
     Table::SetTeams,
     Table::Spending,
     Table::TeamTallies,
     Table::Teams,
+    Table::Topics,
     Table::Unarchived,
 ];
 const COMMANDS_AT_ONCE: usize = 4;
 /// `make stored` sets it to the folder of a new release.
 const KEEP_IN: &str = "QUORLA_KEEP_STORED_IN";
+
+type Records = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// A machine with that node's keys, and everything at that time. `None` where the clock can't be held.
 fn machine_of(release: &Release) -> Option<Machines> {
@@ -88,6 +96,10 @@ async fn log_in(machines: &Machines, release: &Release) {
     let token = release.file("client.token").display().to_string();
     machines.run(&["login", &token, "--address", &address]).await.done();
     machines.run(&["job", "list"]).await.done();
+    log_in_as_administrator(machines).await;
+}
+
+async fn log_in_as_administrator(machines: &Machines) {
     let admin = machines.run(&["cluster", "reset-admin-token", "--config", &machines.config(0)]).await.done();
     machines.run(&["login", &admin]).await.done();
 }
@@ -128,7 +140,7 @@ fn missing(place: &str, then: &Value, now: &Value) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_released_nodes_directory_opens_completely_and_the_released_program_reads_it_afterwards() {
+async fn a_released_nodes_directory_opens_completely_and_the_last_release_reads_its_own_afterwards() {
     let today = program();
     for release in Release::all() {
         let Some(mut machines) = machine_of(&release) else { return };
@@ -138,7 +150,9 @@ async fn a_released_nodes_directory_opens_completely_and_the_released_program_re
         let job = machines.run(&["job", "submit", "-o", "id", "--", "echo", "new"]).await.done();
         machines.run(&["job", "wait", &job]).await.done();
 
-        if let Some(released) = release.program() {
+        if release.version() == Release::newest().version()
+            && let Some(released) = release.program()
+        {
             // The released command line asks today's node, and then today's command line asks the released node.
             machines.program = released;
             all_is_there(&machines, &release.shown()).await;
@@ -209,6 +223,23 @@ async fn files_the_cache_services_budgets_and_undo_steps_of_a_release_can_still_
 }
 
 #[tokio::test]
+async fn workspaces_kept_events_and_failed_undos_of_a_release_can_still_be_used() {
+    let release = Release::named("0.4.0");
+    let Some(mut machines) = machine_of(&release) else { return };
+    machines.start(0, NODE).await;
+    log_in(&machines, &release).await;
+    let run = async |arguments: &[&str]| machines.run(arguments).await.done();
+
+    assert_eq!(run(&["job", "run", "--workspace", "notes", "--", "cat", "note"]).await, "kept");
+    assert!(run(&["event", "list"]).await.contains("signed-up"));
+    let stuck = ["job", "list", "--stuck", "-o", "id"];
+    let before = run(&stuck).await;
+    run(&["job", "cancel", "undo broken"]).await;
+    assert_eq!(run(&stuck).await.lines().count() + 1, before.lines().count());
+    machines.stop().await;
+}
+
+#[tokio::test]
 async fn a_released_token_does_not_gain_the_permission_for_inputs() {
     for release in Release::all() {
         let Some(mut machines) = machine_of(&release) else { return };
@@ -268,30 +299,43 @@ async fn one_of_everything_is_there_after_a_restart_and_after_a_restore() {
 #[tokio::test]
 async fn commands_of_a_released_log_leave_the_records_that_they_left_then() {
     for release in Release::all() {
-        let place = tempfile::tempdir().unwrap();
-        release.unpack("node.tar.gz", place.path());
-        let storage = Storage::open(DataDirectory::open(&place.path().join("data")).unwrap()).unwrap();
-        let (mut log, stored) = open_group(&storage, GroupId(0)).unwrap();
-        let applied = *stored.applied().borrow();
-        let entries = log.try_get_log_entries(0..=applied).await.unwrap();
-        assert_eq!(entries.len() as u64, applied + 1, "the log is whole");
+        for (archive, data) in [("node.tar.gz", "data"), ("killed.tar.gz", "reopened")] {
+            let place = tempfile::tempdir().unwrap();
+            release.unpack(archive, place.path());
+            let storage = Storage::open(DataDirectory::open(&place.path().join(data)).unwrap()).unwrap();
+            let (mut log, stored) = open_group(&storage, GroupId(0)).unwrap();
+            let applied = *stored.applied().borrow();
+            let entries = log.try_get_log_entries(0..=applied).await.unwrap();
+            assert_eq!(entries.len() as u64, applied + 1, "the log is whole");
 
-        let (_, mut anew) = open_for_suite(&place.path().join("anew")).unwrap();
-        anew.apply(futures::stream::iter(entries.into_iter().map(|entry| Ok((entry, None))))).await.unwrap();
-        assert_eq!(records(&anew), records(&stored));
+            let (_, mut again) = open_for_suite(&place.path().join("again")).unwrap();
+            again.apply(futures::stream::iter(entries.into_iter().map(|entry| Ok((entry, None))))).await.unwrap();
+            let differences = differences(&records(&stored), &records(&again));
+            assert!(differences.is_empty(), "{archive} of {}:\n{}", release.version(), differences.join("\n"));
+        }
     }
 }
 
-/// Those of [`TABLES_OF_VERSION_3`] that have no record in the directory of a stopped node.
+/// A line for each key whose records differ. Its first character names the table.
+fn differences(then: &Records, now: &Records) -> Vec<String> {
+    let keys: BTreeSet<&Vec<u8>> = then.keys().chain(now.keys()).collect();
+    let text = |record: Option<&Vec<u8>>| record.map_or_else(|| "none".to_owned(), |it| it.escape_ascii().to_string());
+    let line = |key: &Vec<u8>| {
+        format!("{}\n  then {}\n  now  {}", key.escape_ascii(), text(then.get(key)), text(now.get(key)))
+    };
+    keys.into_iter().filter(|key| then.get(*key) != now.get(*key)).map(line).collect()
+}
+
+/// Those of [`NEWER_TABLES`] that have no record in the directory of a stopped node.
 fn empty_tables(data: &Path) -> Vec<Table> {
     let storage = Storage::open(DataDirectory::open(data).unwrap()).unwrap();
     let (_, state) = open_group(&storage, GroupId(0)).unwrap();
     let records = records(&state);
     let is_empty = |table: &Table| !records.keys().any(|key| key.starts_with(&table.prefix()));
-    TABLES_OF_VERSION_3.iter().copied().filter(is_empty).collect()
+    NEWER_TABLES.iter().copied().filter(is_empty).collect()
 }
 
-fn records(state: &StateStore) -> BTreeMap<Vec<u8>, Vec<u8>> {
+fn records(state: &StateStore) -> Records {
     let mut records = BTreeMap::new();
     let add = |key: &[u8], value: &[u8]| {
         records.insert(key.to_vec(), value.to_vec());

@@ -162,19 +162,27 @@ impl Machines {
     /// # Panics
     /// When it ends instead.
     pub async fn start(&mut self, position: usize, more: &[&str]) {
-        let config = self.config(position);
-        let arguments = [&["node", "start", "--config", &config], more].concat();
-        let mut command = self.command(&arguments);
-        let machine = &mut self.machines[position];
-        let log = File::options().create(true).append(true).open(machine.log()).expect("a log");
-        command.stdout(log.try_clone().expect("a log")).stderr(log).process_group(0);
-        let node = machine.node.insert(command.spawn().expect("a node starts"));
-        let data = machine.directory.join("data");
-        eventually("the node serves", async || {
-            assert_eq!(node.try_wait().expect("a child"), None, "the node ended");
-            Ready::read(&data).filter(|ready| Some(ready.pid) == node.id())
-        })
-        .await;
+        self.spawn(position, more);
+        self.machines[position].until_it_serves().await;
+    }
+
+    /// Starts the nodes of all machines at once, because none of several voters serves alone.
+    ///
+    /// # Panics
+    /// When one ends instead.
+    pub async fn start_all(&mut self, more: &[&str]) {
+        (0..self.machines.len()).for_each(|position| self.spawn(position, more));
+        for machine in &mut self.machines {
+            machine.until_it_serves().await;
+        }
+    }
+
+    /// Ends a machine's node with SIGKILL.
+    ///
+    /// # Panics
+    /// When it does not run.
+    pub async fn kill_node(&mut self, position: usize) {
+        self.machines[position].node.take().expect("it runs").kill().await.expect("a child takes signals");
     }
 
     /// Stops a machine's node in order.
@@ -200,6 +208,16 @@ impl Machines {
         }
     }
 
+    fn spawn(&mut self, position: usize, more: &[&str]) {
+        let config = self.config(position);
+        let arguments = [&["node", "start", "--config", &config], more].concat();
+        let mut command = self.command(&arguments);
+        let machine = &mut self.machines[position];
+        let log = File::options().create(true).append(true).open(machine.log()).expect("a log");
+        command.stdout(log.try_clone().expect("a log")).stderr(log).process_group(0);
+        machine.node = Some(command.spawn().expect("a node starts"));
+    }
+
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = quorla(&self.program, arguments, &self.root.path().join("home"));
         command.envs(self.clock.as_ref().map(HeldClock::variable));
@@ -208,6 +226,16 @@ impl Machines {
 }
 
 impl Machine {
+    async fn until_it_serves(&mut self) {
+        let node = self.node.as_mut().expect("it was started");
+        let data = self.directory.join("data");
+        eventually("the node serves", async || {
+            assert_eq!(node.try_wait().expect("a child"), None, "the node ended");
+            Ready::read(&data).filter(|ready| Some(ready.pid) == node.id())
+        })
+        .await;
+    }
+
     fn log(&self) -> PathBuf {
         Path::new(&self.directory).join("node.log")
     }

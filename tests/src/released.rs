@@ -56,6 +56,15 @@ impl Release {
         Self::all().pop().expect("there is a release")
     }
 
+    /// Its number, such as `0.4.0`.
+    ///
+    /// # Panics
+    /// When its folder has no name.
+    #[must_use]
+    pub fn version(&self) -> String {
+        self.folder.file_name().expect("a release has a name").to_string_lossy().into_owned()
+    }
+
     /// Its version of the protocol, commands and records.
     ///
     /// # Panics
@@ -73,12 +82,12 @@ impl Release {
     /// When the program is of another version.
     #[must_use]
     pub fn program(&self) -> Option<PathBuf> {
-        let version = self.folder.file_name().expect("a release has a name").to_string_lossy();
+        let version = self.version();
         let Some(programs) = std::env::var_os(PROGRAMS) else {
             leave_out(Needs::Released, &format!("{PROGRAMS} is not set: run make released VERSION={version}"));
             return None;
         };
-        let program = Path::new(&programs).join(&*version).join("quorla");
+        let program = Path::new(&programs).join(&version).join("quorla");
         let why = match Command::new(&program).arg("--version").output() {
             Ok(output) if output.status.success() => {
                 let said = String::from_utf8_lossy(&output.stdout);
@@ -141,8 +150,7 @@ impl Release {
     /// When it can't be read.
     #[must_use]
     pub fn shown(&self) -> Shown {
-        let text = std::fs::read_to_string(self.file("shown.json")).expect("a release has what it showed");
-        serde_json::from_str(&text).expect("a release showed JSON")
+        read_shown(&self.file("shown.json"))
     }
 
     /// When its data were stored, in milliseconds since 1970.
@@ -151,8 +159,27 @@ impl Release {
     /// When what it showed does not say so.
     #[must_use]
     pub fn stored_ms(&self) -> u64 {
-        self.shown()["queue list"]["now_ms"].as_u64().expect("a list of queues has its time")
+        shown_at_ms(&self.shown())
     }
+}
+
+/// Reads a `shown.json`.
+///
+/// # Panics
+/// When it can't be read.
+#[must_use]
+pub fn read_shown(file: &Path) -> Shown {
+    let text = std::fs::read_to_string(file).expect("a release has what it showed");
+    serde_json::from_str(&text).expect("a release showed JSON")
+}
+
+/// When the commands ran, in milliseconds since 1970.
+///
+/// # Panics
+/// When their output does not say so.
+#[must_use]
+pub fn shown_at_ms(shown: &Shown) -> u64 {
+    shown["queue list"]["now_ms"].as_u64().expect("a list of queues has its time")
 }
 
 fn releases_folder() -> PathBuf {

@@ -36,6 +36,8 @@ PART = re.compile(
     re.DOTALL | re.MULTILINE,
 )
 COMMAND = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
+RUNS = r"^[ >]*(```console|<!-- run: )"
+"""A line that only pages with something to run have."""
 SETTINGS = ["resources.slots=8", "resources.cpu=2", "resources.memory=4GiB"]
 """So that the output is the same on every machine."""
 HOME = "/tmp/demo"
@@ -75,7 +77,7 @@ class Page:
 def pages() -> list[Path]:
     """The pages that have something to run."""
     found = [ROOT / "README.md", *sorted(ROOT.glob("docs/*/**/*.md"))]
-    return [path for path in found if re.search(r"^[ >]*(```console|<!-- run: )", path.read_text(), re.MULTILINE)]
+    return [path for path in found if re.search(RUNS, path.read_text(), re.MULTILINE)]
 
 
 def parse(text: str) -> Page:
@@ -110,12 +112,19 @@ def _of_block(block: re.Match[str], line: int) -> list[Action]:
     ]
 
 
+def run(page: Page, repository: Path = ROOT, libraries: Path = ROOT) -> list[tuple[Action, str]]:
+    """Each action with its output. Only exit codes are checked.
+
+    `repository` has the sources that the page belongs to, and `libraries` those of the libraries that it uses.
+    """
+    with _terminal(page, repository, libraries) as terminal:
+        return [(action, _perform(action, terminal)) for action in page.actions]
+
+
 def follow(page: Page) -> str:
     """Returns the page with today's output, or unchanged if that differs only in ids, times and the like."""
     text, is_current = page.text, True
-    with _terminal(page) as terminal:
-        printed = [(action, _perform(action, terminal)) for action in page.actions]
-    for action, output in reversed(printed):
+    for action, output in reversed(run(page)):
         if action.verb == "show":
             fit = fitted(action.text, output)
             is_current &= fit is not None
@@ -214,14 +223,14 @@ class Terminal:
 
 
 @contextlib.contextmanager
-def _terminal(page: Page) -> Iterator[Terminal]:
+def _terminal(page: Page, repository: Path, libraries: Path) -> Iterator[Terminal]:
     with contextlib.ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorla-guide-")))
         tools = directory / "bin"
         tools.mkdir()
         (tools / "quorla").symlink_to(Path(PROGRAM).resolve())
         if "node" in page.needs:
-            _install_typescript(directory)
+            _install_typescript(directory, libraries / "client/typescript")
         # Jobs get this path from `quorla dev`.
         path = os.pathsep.join([str(tools), str(Path(sys.executable).parent), os.environ["PATH"]])
         stack.enter_context(mock.patch.dict(os.environ, PATH=path, TZ="UTC", XDG_STATE_HOME=str(directory)))
@@ -232,7 +241,8 @@ def _terminal(page: Page) -> Iterator[Terminal]:
             cluster = stack.enter_context(Cluster(int(nodes), [*SETTINGS, *settings]))
             environment = {**cluster.environment(), "URL": cluster.url, "TOKEN": cluster.token}
         environment |= {"TERM": "dumb", "NO_COLOR": "1", "LC_ALL": "C.UTF-8", "NO_PROXY": "127.0.0.1,localhost"}
-        environment |= {"REPOSITORY": str(ROOT), "PROVIDER": provider.url, "TMPDIR": str(directory)}
+        environment |= {"REPOSITORY": str(repository), "PROVIDER": provider.url, "TMPDIR": str(directory)}
+        environment["PYTHONPATH"] = str(libraries / "client/python/src")
         stand_ins = {
             "https://api.openai.com/v1": provider.url,
             "https://api.anthropic.com/v1": provider.url.replace("127.0.0.1", "localhost"),
@@ -240,14 +250,16 @@ def _terminal(page: Page) -> Iterator[Terminal]:
         yield stack.enter_context(contextlib.closing(Terminal(directory, environment, stand_ins)))
 
 
-def _install_typescript(directory: Path) -> None:
+def _install_typescript(directory: Path, package: Path) -> None:
     """Makes the directory a project with the library, and with the packages of its tests."""
     library = directory / "node_modules/quorla"
-    flags = ["-p", "src", "--noCheck", "--outDir", str(library / "dist")]
+    flags = ["-p", str(package / "src"), "--noCheck", "--outDir", str(library / "dist")]
+    if not (package / "node_modules").exists():
+        (package / "node_modules").symlink_to(TYPESCRIPT / "node_modules")
     subprocess.run(["node_modules/.bin/tsc", *flags], cwd=TYPESCRIPT, check=True)
-    shutil.copy(TYPESCRIPT / "package.json", library)
-    for package in (TYPESCRIPT / "node_modules").iterdir():
-        library.with_name(package.name).symlink_to(package)
+    shutil.copy(package / "package.json", library)
+    for installed in (TYPESCRIPT / "node_modules").iterdir():
+        library.with_name(installed.name).symlink_to(installed)
     (directory / "package.json").write_text('{"type": "module"}')
 
 

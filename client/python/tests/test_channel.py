@@ -1,20 +1,16 @@
-"""Workers and the async client behind a load balancer, and with a node of the last release."""
+"""Workers and the async client behind a load balancer."""
 
 from __future__ import annotations
 
 import asyncio
 import itertools
-import os
 from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path
-from typing import Any
 from urllib.parse import urlsplit
 
 import pytest
 from cluster import PATIENCE, Cluster
-from needs import leave_out
-from working import answer, working
+from working import working
 
 import quorla
 
@@ -112,45 +108,6 @@ def test_an_async_client_serves_one_loop_after_another_and_says_what_is_refused(
 
 def test_both_clients_have_the_same_methods() -> None:
     assert all(name.startswith("_") for name in set(dir(quorla.Client)) ^ set(dir(quorla.AsyncClient)))
-
-
-def test_released_features_work_with_a_released_node(monkeypatch: pytest.MonkeyPatch) -> None:
-    program = Path(os.environ.get("QUORLA_TESTS_RELEASED", ""), "0.2.0/quorla")
-    if not program.is_file():
-        leave_out("released", "QUORLA_TESTS_RELEASED has no program of this release: run make released VERSION=0.2.0")
-    monkeypatch.setattr("cluster.PROGRAM", str(program))
-    with Cluster() as old:
-        client = quorla.Client(old.url, old.token)
-        worker = quorla.Worker(client)
-
-        @worker.function
-        def half(number: int, job: quorla.Job) -> int:
-            if number % 2:
-                raise quorla.Failure("odd", code=3, details=number)
-            return number // 2
-
-        @worker.function
-        async def both(_: None, job: quorla.AsyncJob) -> Any:
-            return await asyncio.gather(job.map(half, [2, 4], attempts=1), job.ask("sure"))
-
-        @worker.function
-        def local(_: None, job: quorla.Job) -> None:
-            job.step("never", pytest.fail)
-
-        with working(worker, client):
-            job = str(client.submit_many([quorla.call(both, priority=50)])[0])
-            answer(client, job, "sure")
-            assert client.result(job, timeout=PATIENCE) == [[1, 2], "yes"]
-            client.submit_graph([quorla.call(half, 2, attempts=1)])
-            client.apply_definition({"name": "halves", "job": quorla.call(half, 2, attempts=1)})
-            with pytest.raises(quorla.JobNotSucceeded, match="odd") as raised:
-                client.call(half, 1, queue="default", timeout=PATIENCE)
-            assert raised.value.failure.code == 3
-            with pytest.raises(quorla.JobNotSucceeded, match="needs nodes of version"):
-                client.call(local, timeout=PATIENCE)
-        worker.function("with_defaults", attempts=3)(lambda value, _job: value)
-        with pytest.raises(quorla.Refused, match="defaults need nodes of version"):
-            worker.run()
 
 
 @pytest.mark.parametrize("node", range(3))

@@ -82,6 +82,9 @@ const COMMANDS: &[&str] = &[
     "image list",
     "file list image/tool:1",
     "session list",
+    "queue info sync",
+    "file info notes",
+    "event list",
     // These files contain JSON.
     "file get config@2 level --to -",
     "file get job:saves out/link --to -",
@@ -168,6 +171,7 @@ async fn work(machines: &Machines) -> String {
     service(machines).await;
     costs(machines).await;
     options(machines).await;
+    kept_things(machines).await;
 
     let script = "quorla step tidy --when end -- true; quorla step one --undo true -- true; quorla ask Deploy?";
     let asks = submit(&["--name", "asks", "--", "sh", "-ec", script]).await;
@@ -233,6 +237,28 @@ async fn options(machines: &Machines) {
     for command in [[&job[..], &sandbox].concat(), [&job[..], &notify].concat(), array.to_vec()] {
         machines.run_with(&[&command[..], &["--", "true"]].concat(), &trace).await.done();
     }
+}
+
+/// A workspace, a kept event, an undo that has failed, a job that keeps another one, and limits of a secret and of customers.
+async fn kept_things(machines: &Machines) {
+    let run = async |arguments: &[&str]| machines.run(arguments).await.done();
+    run(&["job", "run", "--workspace", "notes", "--", "sh", "-c", "echo kept > note"]).await;
+    run(&["event", "publish", "signed-up", "--key", "acme", "{\"name\":\"Ann\"}"]).await;
+    let script = "quorla step broken --undo false -- true; exit 7";
+    machines.run(&["job", "run", "--", "sh", "-ec", script]).await.refused(7, &[]);
+    run(&["job", "submit", "--files", "job:saves", "--key", "main", "--replace", "--delay", LONG, "--", "true"]).await;
+    run(&[
+        "secret",
+        "set",
+        "deploy",
+        "--allow-definition",
+        "nightly",
+        "--file",
+        &write(machines, "deploy", "not-a-key"),
+    ])
+    .await;
+    let limits = ["--fair-by", "shop", "--running-each", "2", "--rate-each", "2/s", "--breaker", "5/30s"];
+    run(&[&["queue", "set", "sync"], &limits[..]].concat()).await;
 }
 
 /// Writes a file on the first machine, and gives its path.

@@ -62,7 +62,6 @@ mod recover;
 mod regions;
 mod remote;
 mod retention;
-mod reused_log;
 mod sandboxes;
 mod search;
 mod secrets;

@@ -3,14 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use quorla_cli::local::Settings;
-use quorla_client::{
-    AuditQuery, Client, JobRequest, Options, PauseTerms, Profile, Token, TokenLimits, TokenOptions, TokenRole,
-    TokenTerms,
-};
+use quorla_client::{AuditQuery, Client, JobRequest, Options, PauseTerms, Profile, Token, TokenRole};
 use quorla_tests::command::Shell;
-use quorla_tests::eventually::eventually_holds;
 use quorla_tests::http;
-use quorla_tests::released::Release;
 use quorla_tests::trial::{Trial, program, settings};
 use rocksdb::{DB, IteratorMode};
 use serde_json::Value;
@@ -118,28 +113,6 @@ async fn verify_finds_a_row_that_was_changed_on_disk() {
     assert!(replace_in_databases(&trial.cluster.nodes()[0].data_dir, b"reason: reason 255.", b"reason: nothing...."));
     trial.cluster.restart(0).await.unwrap();
     Shell::of(&trial).exits(1, &["audit", "verify"]).await.has(&["row 257 was changed"]);
-    trial.stop().await;
-}
-
-#[tokio::test]
-async fn the_released_command_line_lists_tokens_with_new_roles() {
-    let Some(released) = Release::named("0.1.0").program() else { return };
-    let trial = Trial::start(settings(1)).await;
-    let terms = |name: &str, role| TokenTerms { name: Some(name.to_owned()), role, life_ms: None, replaces: false };
-    let limits = TokenLimits { live_jobs_max: Some(1), ..TokenLimits::default() };
-    let options = TokenOptions { person: Some(ANN.to_owned()), limits, inputs: false };
-    let (token, _) = trial.client.create_token_with(terms("limited", TokenRole::Client), options).await.unwrap();
-    trial.client.create_token(terms("watcher", TokenRole::Viewer)).await.unwrap();
-    let old = Shell::of(&trial).with_program(&released);
-    old.exits(0, &["token", "list"]).await.has(&["limited", "watcher"]);
-    old.exits(0, &["token", "revoke", "watcher"]).await;
-
-    let old = shell_of(&token).with_program(&released);
-    let job = old.exits(0, &["job", "submit", "-o", "id", "--", "sleep", "600"]).await.ids()[0];
-    old.exits(0, &["job", "info", &job.to_string()]).await;
-    old.exits(LIMITED, &["--timeout", "2s", "job", "submit", "--", "true"]).await.has(&["live_jobs_max"]);
-    old.exits(0, &["job", "cancel", &job.to_string()]).await;
-    eventually_holds("it has ended", async || trial.client.info(job).await.unwrap().state.is_ended()).await;
     trial.stop().await;
 }
 

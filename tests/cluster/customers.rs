@@ -3,7 +3,6 @@
 use quorla_client::{Client, JobId, JobState, QueueLimits};
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::eventually_holds;
-use quorla_tests::released::Release;
 use quorla_tests::trial::{Trial, settings};
 
 async fn run(shell: &Shell, line: &str) -> quorla_tests::command::Printed {
@@ -72,13 +71,12 @@ async fn a_breaker_saves_the_waiting_jobs_and_a_try_that_succeeds_starts_them() 
 }
 
 #[tokio::test]
-async fn an_older_client_keeps_the_limits_that_it_does_not_know() {
-    let Some(released) = Release::named("0.3.0").program() else { return };
+async fn limits_that_a_command_does_not_name_are_kept() {
     let trial = Trial::start(settings(1)).await;
     let shell = &Shell::of(&trial);
     run(shell, "queue set sync --fair-by shop --rate 9/s --running-each 2 --rate-each 2/s --breaker 5/30s").await;
     let before = trial.client.queue("sync").await.unwrap().limits;
-    run(&Shell::of(&trial).with_program(&released), "queue set sync --rate none --running 3").await;
+    run(shell, "queue set sync --rate none --running 3").await;
     let after = trial.client.queue("sync").await.unwrap().limits;
     assert_eq!(after, QueueLimits { rate: None, running_max: Some(3), ..before });
     run(shell, "queue set sync --breaker none").await;

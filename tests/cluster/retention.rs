@@ -2,13 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use futures::future::try_join_all;
 use quorla_cli::local::Settings;
 use quorla_client::{ArrayRequest, Client, JobRequest, ListQuery};
 use quorla_ledger::tables::Table;
-use quorla_tests::disk::set_aside;
 use quorla_tests::eventually::eventually_holds;
-use quorla_tests::released::Release;
 use quorla_tests::trial::{Trial, settings, with};
 use rocksdb::{DB, IteratorMode, Options};
 
@@ -70,52 +67,13 @@ async fn history_under_load_stays_within_tight_bounds() {
     assert!(bytes <= STATE_BYTES_MAX, "{bytes} bytes");
 }
 
-#[tokio::test]
-async fn a_released_state_with_range_deletions_is_read() {
-    let Some(released) = Release::named("0.2.0").program() else { return };
-    let mut trial = Trial::start(Settings { slots: Some(0), binary: Some(released), ..settings(3) }).await;
-    for _ in 0..ROUNDS {
-        let jobs = trial.client.submit_many((0..JOBS_A_ROUND).map(|_| JobRequest::new(["true"]))).await;
-        try_join_all(jobs.into_iter().map(|job| trial.client.cancel(job.unwrap().job_id))).await.unwrap();
-    }
-    // Stopping flushes the jobs to a file, so that only the later range deletions hide them.
-    for node in 0..3 {
-        trial.node(node).stop().await.unwrap();
-        trial.node(node).environment(vec![("QUORLA__RETENTION__JOBS".to_owned(), JOBS_KEPT.to_string())]);
-        trial.cluster.restart(node).await.unwrap();
-    }
-    // A follower that serves no reads collects its changes, and so has enough deletions for a range.
-    let leader = trial.leader().await;
-    let follower = usize::from(leader == 0);
-    let client = trial.pinned(leader).await;
-    eventually_holds("the oldest jobs are removed", async || has_at_most(&client, JOBS_KEPT).await).await;
-    trial.replicas_agree().await;
-    trial.node(follower).stop().await.unwrap();
-    let data_dir = trial.node(follower).data_dir.clone();
-    assert!(range_deletions(&data_dir.join("state/0")) > 0, "the follower has written range deletions");
-
-    trial.node(follower).program(quorla_tests::trial::program());
-    trial.cluster.restart(follower).await.unwrap();
-
-    trial.replicas_agree().await;
-    assert!(set_aside(&data_dir).is_empty(), "the node kept its own state");
-    trial.stop().await;
-}
-
 async fn has_at_most(client: &Client, jobs: usize) -> bool {
     let page = client.list(ListQuery { limit: Some(1_000), ..ListQuery::default() }).await.unwrap();
     page.next.is_none() && page.jobs.len() <= jobs
 }
 
-/// The number of range deletions in the files of a stopped node's state.
-fn range_deletions(state: &Path) -> u64 {
-    let database = DB::open_for_read_only(&Options::default(), generation(state), false).unwrap();
-    let properties = database.property_value("rocksdb.aggregated-table-properties").unwrap().unwrap();
-    properties.split("; ").find_map(|property| property.strip_prefix("# range deletions=")).unwrap().parse().unwrap()
-}
-
 /// The database in use: the one directory of its kind.
-fn generation(state: &Path) -> PathBuf {
+pub(super) fn generation(state: &Path) -> PathBuf {
     let mut entries = std::fs::read_dir(state).unwrap().flatten().map(|entry| entry.path());
     entries.find(|path| path.join("CURRENT").exists()).expect("a state has a database")
 }

@@ -1,16 +1,17 @@
 //! Upgrades to another version and back, one node after the other, under load (R8, R28).
 //!
-//! Real differences between versions are tested with the released programs and this build. For changes that a
+//! Real differences between versions are tested with the last release and this build. For changes that a
 //! later version may bring, this build plays the next version: it speaks one more protocol and knows one more version
 //! of commands.
 
 mod encrypted;
+mod older;
 mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use quorla_client::{ErrorCode, JobRequest, JobState, PauseTerms};
+use quorla_client::{ErrorCode, JobRequest, PauseTerms};
 use quorla_ledger::command::COMMAND_VERSION;
 use quorla_tests::command::Shell;
 use quorla_tests::disk::lines_with;
@@ -103,16 +104,7 @@ async fn agree_on_versions(trial: &Trial) -> bool {
 
 #[tokio::test]
 async fn a_released_cluster_is_upgraded_and_goes_back_and_nothing_is_lost() {
-    check_upgrade_and_downgrade(&Release::newest(), sized(200, 10_000)).await;
-}
-
-#[tokio::test]
-async fn a_cluster_with_older_formats_is_upgraded_and_goes_back_and_nothing_is_lost() {
-    check_upgrade_and_downgrade(&Release::named("0.2.0"), sized(200, 2_000)).await;
-}
-
-async fn check_upgrade_and_downgrade(release: &Release, jobs_min: usize) {
-    let Some(released) = release.program() else { return };
+    let Some(released) = Release::newest().program() else { return };
     let mut settings = settings(3);
     settings.binary = Some(released.clone());
     let mut trial = Trial::start(settings).await;
@@ -120,7 +112,7 @@ async fn check_upgrade_and_downgrade(release: &Release, jobs_min: usize) {
     work.goes_on().await;
     assert_eq!(Build::own().roll(&mut trial, async || work.goes_on().await).await, 3);
     assert_eq!(Build::of(released).roll(&mut trial, async || work.goes_on().await).await, 3);
-    work.comes_to(jobs_min).await;
+    work.comes_to(sized(200, 10_000)).await;
     let jobs = work.stop().await;
     trial.all_have_one_result(&jobs).await;
     trial.replicas_agree().await;
@@ -129,15 +121,7 @@ async fn check_upgrade_and_downgrade(release: &Release, jobs_min: usize) {
 
 #[tokio::test]
 async fn a_waiting_script_and_the_work_of_both_versions_outlast_an_upgrade_that_is_finished() {
-    check_finished_upgrade(&Release::newest(), sized(0, 10_000)).await;
-}
-
-#[tokio::test]
-async fn a_waiting_script_and_the_work_of_both_versions_outlast_an_upgrade_to_newer_formats() {
-    check_finished_upgrade(&Release::named("0.2.0"), sized(0, 2_000)).await;
-}
-
-async fn check_finished_upgrade(release: &Release, jobs_min: usize) {
+    let release = Release::newest();
     let Some(released) = release.program() else { return };
     let mut settings = settings(3);
     settings.binary = Some(released.clone());
@@ -165,14 +149,14 @@ async fn check_finished_upgrade(release: &Release, jobs_min: usize) {
 
     finish(&trial, release.command_version()).await;
     work.goes_on().await;
-    work.comes_to(jobs_min).await;
+    work.comes_to(sized(0, 10_000)).await;
     let jobs = work.stop().await;
     trial.all_have_one_result(&jobs).await;
     trial.replicas_agree().await;
     trial.stop().await;
 }
 
-/// R59: nothing so far has ended the way back. Only finishing the upgrade does, and then jobs can have files.
+/// R59: nothing so far has ended the way back. Only finishing the upgrade does.
 /// A cluster whose release has today's version of the formats has nothing to finish.
 async fn finish(trial: &Trial, released_version: u8) {
     let is_older = released_version < COMMAND_VERSION;
@@ -188,32 +172,6 @@ async fn finish(trial: &Trial, released_version: u8) {
     if is_older {
         admin.exits(0, &["audit", "list"]).await.has(&["cluster.upgrade"]);
     }
-    let files = trial.client.upload_bytes("note", "upgraded").await.unwrap();
-    let job = JobRequest::new(["grep", "-q", "upgraded", "note"]).files(files.digest);
-    assert_eq!(trial.client.run(job).await.unwrap().state, JobState::Succeeded);
-}
-
-#[tokio::test]
-async fn gpus_are_used_once_all_nodes_are_upgraded_from_the_first_release() {
-    let Some(released) = Release::named("0.1.0").program() else { return };
-    let mut settings = settings(3);
-    settings.binary = Some(released);
-    let mut trial = Trial::start(settings).await;
-    let with_gpu = Build { environment: vec![("QUORLA__RESOURCES__GPU".to_owned(), "1".to_owned())], ..Build::own() };
-    let mut job = JobRequest::new(["sh", "-c", "echo $QUORLA_RESOURCE_GPU"]);
-    job.counted_resources = "gpu=1".parse().unwrap();
-    with_gpu.restart(&mut trial, 0).await;
-    let refused = trial.pinned(0).await.submit(job.clone()).await.expect_err("the other nodes would not know it");
-    assert_eq!(refused.code(), ErrorCode::VersionUnsupported.as_str(), "{refused}");
-    let plain = trial.pinned(0).await.run(JobRequest::new(["true"])).await.unwrap();
-    assert!(plain.state.is_ended(), "{plain:?}");
-    with_gpu.restart(&mut trial, 1).await;
-    with_gpu.restart(&mut trial, 2).await;
-    let client = trial.pinned(0).await;
-    eventually_holds("all know it", async || client.submit(job.clone()).await.is_ok()).await;
-    assert_eq!(client.run(job).await.unwrap().attempts[0].exit_code, Some(0));
-    trial.replicas_agree().await;
-    trial.stop().await;
 }
 
 #[tokio::test]

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 
 use crate::cluster::models;
 
-/// Each has its own marker: its name, and `-of-a-customer`. Release 0.3.0 has all but the last.
+/// Each has its own marker: its name, and `-of-a-customer`. [`plant`] plants all but the last.
 pub(crate) const WAYS: [&str; 29] = [
     "name",
     "label",

@@ -1,11 +1,9 @@
 //! Scripts that are cancelled in the middle of a step, retried from a step, and exported.
 
-use quorla_cli::local::Settings;
 use quorla_client::{JobId, JobPhase, JobState, StepKind, StepView};
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::{eventually, eventually_holds};
-use quorla_tests::released::Release;
-use quorla_tests::trial::{Trial, program, settings};
+use quorla_tests::trial::{Trial, settings};
 use serde_json::{Value, json};
 
 use super::{script, times};
@@ -68,19 +66,6 @@ async fn a_failure_that_a_script_keeps_is_not_run_again_by_a_retry() {
     Shell::of(&trial).exits(0, &["job", "retry", &job.to_string(), "--wait"]).await;
     assert_eq!((times(&log, "kept"), times(&log, "plain")), (1, 2));
     assert!(times(&log, "code 7") > codes, "the retry gets the recorded exit code");
-    trial.stop().await;
-}
-
-#[tokio::test]
-async fn a_step_that_keeps_its_failure_also_runs_on_nodes_that_do_not_know_that() {
-    let Some(released) = Release::named("0.3.0").program() else { return };
-    let trial = Trial::start(Settings { binary: Some(released), ..settings(1) }).await;
-    let directory = tempfile::tempdir().unwrap();
-    let log = directory.path().join("log");
-    let mut request = script(&log, r#""$NEW" step kept --keep-failure -- sh -c 'exit 7' || echo "code $?" >> "$LOG""#);
-    request.env.insert("NEW".into(), program().display().to_string());
-    let job = trial.client.submit(request).await.unwrap().job_id;
-    assert_eq!((trial.ended(job).await.state, times(&log, "code 7")), (JobState::Succeeded, 1));
     trial.stop().await;
 }
 

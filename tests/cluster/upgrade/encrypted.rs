@@ -13,7 +13,7 @@ use crate::cluster::encryption::{COMPLETE, Keys, node_dirs, until_doctor_says, w
 
 #[tokio::test]
 async fn a_released_cluster_is_upgraded_encrypted_rotated_and_restored() {
-    let Some(released) = Release::named("0.3.0").program() else { return };
+    let Some(released) = Release::newest().program() else { return };
     let mut settings = settings(3);
     settings.binary = Some(released.clone());
     let mut trial = Trial::start(settings).await;
@@ -21,11 +21,10 @@ async fn a_released_cluster_is_upgraded_encrypted_rotated_and_restored() {
     let keys = Keys::new();
     let with_keys = |digits| Build { environment: with_key(&keys.file(digits)), ..Build::own() };
     ways::plant(&trial).await;
+    assert_markers(&trial, "plain", ways::WAYS.len() - 1).await;
     let work = Work::start(&trial, &released);
 
     assert_eq!(with_keys("a").roll(&mut trial, async || work.goes_on().await).await, 3);
-    until_doctor_says(&trial, "is off until the upgrade is finished").await;
-    assert_markers(&trial, "upgraded", ways::WAYS.len() - 1).await;
     shell.exits(0, &["cluster", "upgrade", "finish"]).await;
     until_doctor_says(&trial, COMPLETE).await;
     assert_markers(&trial, "encrypted", 0).await;

@@ -115,15 +115,9 @@ test-typescript: build ## the TypeScript library: types, lints, format, and test
 typescript-types: build ## generates the JSON types of the TypeScript library from the OpenAPI document
 	@$(with_dev_program) scripts/typescript.sh types
 
-surface: build ## at a release: records its public interface in tests/released/VERSION
-	@$(with_dev_program) scripts/python.sh surface \
-	  '$(or $(VERSION),$(error name the release: make surface VERSION=0.4.0))'
-	@scripts/typescript.sh surface '$(VERSION)'
-	@$(in_env) QUORLA_SURFACE="$$PWD/tests/released/$(VERSION)" cargo test --workspace --lib released_command_lines
-
-stored: build ## at a release: records a sample of all that it stores in tests/released/VERSION
-	@$(in_env) QUORLA_KEEP_STORED_IN="$$PWD/tests/released/$(or $(VERSION),$(error name the release: make stored VERSION=0.4.0))" \
-	  cargo test --workspace --test all stored::one_of_everything
+stored: build ## at a release: records its formats, and samples of all that it stores, in tests/released/VERSION
+	@$(with_dev_program) scripts/python.sh record '$(or $(VERSION),$(error name the release: make stored VERSION=0.5.0))'
+	@$(in_env) QUORLA_KEEP_STORED_IN="$$PWD/tests/released/$(VERSION)" cargo test --workspace --test all stored::one_of_everything
 
 released: ## builds the newest release (or VERSION) from its commit, for the upgrade tests
 	@scripts/released.sh $(VERSION)

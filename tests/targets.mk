@@ -81,7 +81,7 @@ prove-upgrade: build release $(if $(QUORLA_TESTS_RELEASED),,released) ## a clust
 	@$(in_env) QUORLA_TESTS_LONG=1 QUORLA_TESTS_RELEASED=$${QUORLA_TESTS_RELEASED:-$$(realpath $(target)/released)} $(with_release_program) \
 	  cargo nextest run --workspace --profile long -j1 -E 'test(/^cluster::upgrade::a_/)'
 
-prove-encryption: build release $(if $(QUORLA_TESTS_RELEASED),,released) ## a cluster of 0.3.0 is upgraded, encrypted, rotated and restored under 10,000 jobs
+prove-encryption: build release $(if $(QUORLA_TESTS_RELEASED),,released) ## a cluster of the newest release is upgraded, encrypted, rotated and restored under 10,000 jobs
 	@$(in_env) QUORLA_TESTS_LONG=1 QUORLA_TESTS_RELEASED=$${QUORLA_TESTS_RELEASED:-$$(realpath $(target)/released)} $(with_release_program) \
 	  cargo nextest run --workspace --profile long --no-capture -E 'test(/^cluster::upgrade::encrypted::/)'
 

@@ -25,9 +25,9 @@ const TEXT: &[&str] = &[
     "Dockerfile",
 ];
 
-/// All Rust files: path relative to the root, and text. What belongs to a release stays as it was, whatever the rules are.
+/// All Rust files: path relative to the root, and text.
 pub(super) fn rust_files() -> Vec<(String, String)> {
-    text_files().into_iter().filter(|(path, _)| path.ends_with(".rs") && !is_released(path)).collect()
+    text_files().into_iter().filter(|(path, _)| path.ends_with(".rs")).collect()
 }
 
 /// Whether the file lies in the folder of a release.

@@ -13,13 +13,15 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Callable, Union
+from unittest import mock
 
 from cluster import PROGRAM
 from provider import Provider, Reply, Scripted
 from working import eventually
 
 import quorla
-from quorla.testing import DevCluster, Run
+from quorla.testing import Cluster, DevCluster, Run
+from quorla.testing.fakes import Fake
 
 gc.set_threshold(200_000)  # The frameworks have a million objects, which each full collection visits.
 _open = ExitStack()
@@ -34,6 +36,10 @@ os.environ.update(
     OPENAI_AGENTS_DISABLE_TRACING="1",
     LANGSMITH_TRACING="false",
 )
+_NODE_ENV = dict(os.environ)
+# Each attempt makes clients, which would each parse all certificates. A directory is read only on demand.
+os.environ.pop("SSL_CERT_FILE", None)
+os.environ["SSL_CERT_DIR"] = _open.enter_context(tempfile.TemporaryDirectory())
 FORMATS = ["", 'format = "anthropic"']
 MCP_SERVER = str(Path(__file__).with_name("mail_server.py"))
 
@@ -51,14 +57,12 @@ class Site:
 
     def __init__(self) -> None:
         self.provider = _open.enter_context(Provider())
-        self.cluster = _open.enter_context(DevCluster(program=PROGRAM))
+        with mock.patch.dict(os.environ, _NODE_ENV, clear=True):  # A node needs the certificates.
+            self.cluster = _open.enter_context(DevCluster(program=PROGRAM))
         file = Path(_open.enter_context(tempfile.TemporaryDirectory())) / "models.toml"
         tables = [self.provider.table("smart", more=more) for more in FORMATS]
         file.write_text('name = "models"\n' + "".join(tables))
         self.cluster.quorla("apply", file, "--wait")
-        # Each attempt makes clients, which would each parse all certificates. A directory is read only on demand.
-        os.environ.pop("SSL_CERT_FILE", None)
-        os.environ["SSL_CERT_DIR"] = str(file.parent)
 
     def script(self, *replies: Scripted) -> None:
         self.provider.requests.clear()
@@ -120,3 +124,19 @@ def names(run: Run) -> list[str]:
 def refusal(run: Run) -> str:
     assert run.failure, run
     return run.failure.message
+
+
+def in_memory(agent: Callable[[Any], Any], *answers: Any) -> tuple[Run, Fake]:
+    """Starts the agent on a cluster in memory, where it begins again after each step. Also returns its model."""
+    worker = quorla.Worker()
+
+    async def awaited(_: None, job: quorla.AsyncJob) -> Any:
+        return await agent(job)
+
+    def plain(_: None, job: quorla.Job) -> Any:
+        return agent(job)
+
+    worker.function("agent", attempts=3)(awaited if inspect.iscoroutinefunction(agent) else plain)
+    cluster = Cluster(worker)
+    model = cluster.model("smart", *answers or ["Done"])
+    return cluster.start("agent"), model

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import datetime
 import sys
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -12,13 +13,14 @@ from typing import Any
 import agents
 import openai
 import pytest
-from agent_site import DIRECT, MCP_SERVER, calls, names, refusal, site
+from agent_site import DIRECT, MCP_SERVER, calls, in_memory, names, refusal, site
 from agents import Agent, RunContextWrapper, Runner, function_tool, handoff
 from agents.mcp import MCPServerStdio
 from agents.testing import ScriptedModel
 
 from quorla import AsyncJob, Failure, Job
 from quorla.frameworks.openai_agents import durable
+from quorla.testing import ToolCall
 
 
 @dataclass
@@ -186,3 +188,26 @@ def test_what_would_not_be_durable_is_refused() -> None:
     outer = Agent(name="outer", model="smart", tools=[foreign.as_tool("inner", "Has its errors told to the model.")])
     run = site().run(running(outer), [calls(("inner", {"input": "Hello"}))])
     assert "can't use the model ScriptedModel" in refusal(run)
+
+
+@pytest.mark.parametrize("owner", ["agent", "run"])
+def test_a_call_that_a_guardrail_has_blocked_does_not_run_in_the_replay(owner: str) -> None:
+    @agents.input_guardrail
+    async def fraud(*_: Any) -> agents.GuardrailFunctionOutput:
+        checks.append(None)
+        for _turn in range(20 if len(checks) > 1 else 0):
+            await asyncio.sleep(0.02)  # A model that runs beside it wins.
+        return agents.GuardrailFunctionOutput(None, tripwire_triggered=True)
+
+    async def run(job: AsyncJob) -> Any:
+        with durable(job), suppress(agents.InputGuardrailTripwireTriggered):
+            return (await Runner.run(agent, "Hello", run_config=config)).final_output
+        return await job.ask("What now?")
+
+    sent: list[str] = []
+    checks: list[None] = []
+    agent = Agent(name="support", model="smart", tools=[mail(sent)], input_guardrails=[fraud] * (owner == "agent"))
+    config = agents.RunConfig(input_guardrails=[fraud] * (owner == "run"))
+    done, model = in_memory(run, ToolCall("send_mail", {"to": "ann"}), "Done")
+    done.answer("nothing")
+    assert (done.result, sent, model.calls) == ("nothing", [], [])

@@ -79,6 +79,7 @@ def _arguments(agent: Agent[Any], input: Any, options: dict[str, Any]) -> dict[s
         )
     config.model_provider = _Models(run, config.model_provider)
     config.model = _model(run, config.model)
+    config.input_guardrails = config.input_guardrails and _blocking(config.input_guardrails)
     session = options.get("session") and _Session(run, options["session"])
     return {
         **options,
@@ -109,8 +110,17 @@ def _agent(run: Run, agent: Agent[Any], copies: dict[int, Agent[Any]]) -> Agent[
 
     vars(own)["get_all_tools"] = all_tools  # It includes the tools of MCP servers.
     own.model = _model(run, agent.model)
+    own.input_guardrails = _blocking(agent.input_guardrails)
     own.handoffs = [handoff(one) if isinstance(one, Handoff) else _agent(run, one, copies) for one in agent.handoffs]
     return own
+
+
+def _blocking(guardrails: list[agents.InputGuardrail[Any]]) -> list[agents.InputGuardrail[Any]]:
+    """A guardrail that runs beside the model could lose that race in a replay, where the model answers at once."""
+    copies = [copy.copy(guardrail) for guardrail in guardrails]
+    for guardrail in copies:
+        guardrail.run_in_parallel = False
+    return copies
 
 
 def _model(run: Run, model: Any) -> Any:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import datetime
 import sys
+from collections import defaultdict
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -211,3 +212,33 @@ def test_a_call_that_a_guardrail_has_blocked_does_not_run_in_the_replay(owner: s
     done, model = in_memory(run, ToolCall("send_mail", {"to": "ann"}), "Done")
     done.answer("nothing")
     assert (done.result, sent, model.calls) == ("nothing", [], [])
+
+
+def test_a_session_gets_the_context_that_names_its_tenant() -> None:
+    class Tenants:
+        session_id = "chat"
+        session_settings: agents.SessionSettings | None = None
+
+        async def get_items(self, limit: int | None = None, wrapper: Any = None) -> list[Any]:
+            return list(stored[wrapper and wrapper.context])
+
+        async def add_items(self, items: list[Any], wrapper: Any = None) -> None:
+            stored[wrapper and wrapper.context] += items
+
+        async def pop_item(self, wrapper: Any = None) -> Any:
+            return stored[wrapper and wrapper.context].pop()
+
+        async def clear_session(self, wrapper: Any = None) -> None:
+            stored[wrapper and wrapper.context].clear()
+
+    async def run(job: AsyncJob) -> None:
+        with durable(job):
+            for tenant in ["ann", "bob"]:
+                await Runner.run(
+                    Agent(name="support", model="smart"), f"I am {tenant}", context=tenant, session=Tenants()
+                )
+
+    stored: dict[str, list[Any]] = defaultdict(list)
+    done, model = in_memory(run)
+    assert (done.result, [len(body["input"]) for body in model.calls]) == (None, [1, 1])
+    assert {tenant: len(items) for tenant, items in stored.items()} == {"ann": 2, "bob": 2}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import inspect
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -80,7 +81,7 @@ def _arguments(agent: Agent[Any], input: Any, options: dict[str, Any]) -> dict[s
     config.model_provider = _Models(run, config.model_provider)
     config.model = _model(run, config.model)
     config.input_guardrails = config.input_guardrails and _blocking(config.input_guardrails)
-    session = options.get("session") and _Session(run, options["session"])
+    session = None if options.get("session") is None else _Session(run, options["session"])
     return {
         **options,
         "starting_agent": _agent(run, agent, {}),
@@ -209,14 +210,25 @@ class _Session:
         self.session_id = inner.session_id
         self.session_settings = getattr(inner, "session_settings", None)
 
-    async def get_items(self, limit: int | None = None) -> Any:
-        return await self._run.async_step("session/get", lambda: self._inner.get_items(limit), self.session_id)
+    async def get_items(self, limit: int | None = None, *, wrapper: Any = None) -> Any:
+        given = {} if limit is None else {"limit": limit}
+        work = partial(self._inner.get_items, **given, **self._context(wrapper))
+        return await self._run.async_step("session/get", work, self.session_id)
 
-    async def add_items(self, items: Any) -> None:
-        await self._run.async_step("session/add", lambda: self._inner.add_items(items), [self.session_id, items])
+    async def add_items(self, items: Any, *, wrapper: Any = None) -> None:
+        work = partial(self._inner.add_items, items, **self._context(wrapper))
+        await self._run.async_step("session/add", work, [self.session_id, items])
 
-    async def pop_item(self) -> Any:
-        return await self._run.async_step("session/pop", self._inner.pop_item, self.session_id)
+    async def pop_item(self, *, wrapper: Any = None) -> Any:
+        work = partial(self._inner.pop_item, **self._context(wrapper))
+        return await self._run.async_step("session/pop", work, self.session_id)
 
-    async def clear_session(self) -> None:
-        await self._run.async_step("session/clear", self._inner.clear_session, self.session_id)
+    async def clear_session(self, *, wrapper: Any = None) -> None:
+        work = partial(self._inner.clear_session, **self._context(wrapper))
+        await self._run.async_step("session/clear", work, self.session_id)
+
+    def _context(self, wrapper: Any) -> dict[str, Any]:
+        """The SDK gives its context to a session whose four methods all take it."""
+        methods = (self._inner.get_items, self._inner.add_items, self._inner.pop_item, self._inner.clear_session)
+        is_taken = wrapper is not None and all("wrapper" in inspect.signature(one).parameters for one in methods)
+        return {"wrapper": wrapper} if is_taken else {}

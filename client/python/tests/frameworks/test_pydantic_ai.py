@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from agent_site import DIRECT, MCP_SERVER, calls, names, refusal, site
+from agent_site import DIRECT, MCP_SERVER, calls, in_memory, names, refusal, site
 from fastmcp.client.transports import StdioTransport
 from pydantic_ai import Agent, ApprovalRequired, BinaryContent, ModelRetry, RunContext, Tool, ToolReturn
 from pydantic_ai.mcp import MCPToolset
@@ -15,6 +15,7 @@ from pydantic_ai.models.fallback import FallbackModel
 
 from quorla import AsyncJob, Job
 from quorla.frameworks.pydantic_ai import durable
+from quorla.testing import ToolCall
 
 
 def mail(sent: list[str], **options: Any) -> Tool[Any]:
@@ -121,3 +122,26 @@ def test_a_tool_whose_result_is_no_json_is_not_repeated() -> None:
 
 def test_a_model_of_another_format_is_refused() -> None:
     assert "can't use the model TestModel" in refusal(site().run(running(Agent("test")), []))
+
+
+def test_what_a_tool_enqueues_is_in_each_attempt() -> None:
+    def look(context: RunContext[Any], number: int) -> str:
+        context.enqueue(f"Order {number} is late.")
+        context.enqueue(f"Apologise for {number}.", priority="when_idle")
+        return "found"
+
+    sent: list[str] = []
+    agent = Agent("openai-chat:smart", tools=[look, mail(sent)])
+    looks = [ToolCall("look", {"number": number}) for number in [1, 2]]
+    run, model = in_memory(running(agent), looks, ToolCall("send_mail", {"to": "ann"}), "Done", "Sorry")
+    assert (run.result, sent, len(model.calls)) == ("Sorry", ["ann"], 4)
+    told = [message["content"] for message in model.calls[-1]["messages"] if message["role"] == "user"]
+    assert told == ["Hello", "Order 1 is late.", "Order 2 is late.", "Apologise for 1.", "Apologise for 2."]
+
+
+def test_other_changes_that_a_tool_makes_to_its_run_are_refused() -> None:
+    def shorten(context: RunContext[Any]) -> None:
+        context.request_compaction()
+
+    run, _ = in_memory(running(Agent("openai:smart", tools=[shorten])), ToolCall("shorten"), "Done")
+    assert "can't record ctx.request_compaction in the tool shorten" in refusal(run.wait())

@@ -6,7 +6,7 @@ import copy
 import json
 import sys
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NoReturn
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError
 from pydantic_ai import DeferredToolRequests, DeferredToolResults, RunContext, ToolDenied, ToolReturn
@@ -16,21 +16,22 @@ from pydantic_ai.messages import ModelResponse, ToolCallPart
 from pydantic_ai.models import Model, ModelRequestContext
 from pydantic_ai.models.fallback import FallbackModel
 from pydantic_ai.models.wrapper import WrapperModel
+from pydantic_ai.run import PendingMessage
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Job, failures
-from quorla.frameworks._run import DENIED, Options, Run, foreign_model, step_name
+from quorla.frameworks._run import DENIED, Options, Run, foreign_model, step_name, unsupported
 
 __all__ = ["durable"]
 
 _CLIENTS = {"openai": "AsyncOpenAI", "anthropic": "AsyncAnthropic"}
 _RANDOM_ID = "pyd_ai_"
 """Begins the id that Pydantic AI gives a call if the provider has sent none."""
-_RETURNS: TypeAdapter[list[ToolReturn[Any]]] = TypeAdapter(
-    list[ToolReturn], config=ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
-)
+_BYTES = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
+_RETURNS: TypeAdapter[list[ToolReturn[Any]]] = TypeAdapter(list[ToolReturn], config=_BYTES)
 """Writes bytes as the model gets them. A list, because the adapter of a dataclass takes no settings."""
+_ENQUEUED: TypeAdapter[list[PendingMessage]] = TypeAdapter(list[PendingMessage], config=_BYTES)
 
 
 def durable(job: Job | AsyncJob, **options: Unpack[Options]) -> AbstractCapability[Any]:
@@ -105,15 +106,16 @@ class _Steps(WrapperToolset[Any]):
             return await self.wrapped.call_tool(name, tool_args, ctx, tool)
 
         async def work() -> Any:
+            own = _step_context(ctx)
             try:
                 with self.run.watching(name, ctx.deps):
-                    result = await self.wrapped.call_tool(name, tool_args, ctx, tool)
+                    result = await self.wrapped.call_tool(name, tool_args, own, tool)
             except (ApprovalRequired, CallDeferred, ModelRetry, ToolFailed, ValidationError) as signal:
-                return _written(signal)
+                return {**_written(signal), **_changes(ctx, own)}
             kind = "tool_return" if isinstance(result, ToolReturn) else "value"
             whole = result if isinstance(result, ToolReturn) else ToolReturn(result)
             try:
-                return {kind: json.loads(_RETURNS.dump_json([whole], by_alias=True))[0]}
+                return {kind: json.loads(_RETURNS.dump_json([whole], by_alias=True))[0], **_changes(ctx, own)}
             except ValueError as error:
                 raise failures.unfit("write the result", error) from None
 
@@ -121,7 +123,49 @@ class _Steps(WrapperToolset[Any]):
         calls = (call for message in ctx.messages[::-1] for call in message.parts if isinstance(call, ToolCallPart))
         arguments = next((call.args_as_dict() for call in calls if call.tool_call_id == ctx.tool_call_id), None)
         given = {"approved": arguments} if ctx.tool_call_approved else arguments
-        return _read(await self.run.async_step(step_name(name, ctx.tool_call_id), work, given))
+        recorded = await self.run.async_step(step_name(name, ctx.tool_call_id), work, given)
+        return _read(_apply_changes(ctx, recorded))
+
+
+def _refusing(method: str) -> Any:
+    def refuse(ctx: RunContext[Any], *_: Any, **__: Any) -> NoReturn:
+        raise unsupported(f"record ctx.{method} in the tool {ctx.tool_name}", "Name the tool in unrecorded=.")
+
+    return refuse
+
+
+class _StepContext(RunContext[Any]):
+    """A replay skips the code that gets it. So that code can only change the run in ways that are recorded."""
+
+    dequeue = _refusing("dequeue")
+    in_flight = property(_refusing("in_flight"))
+    load_capability = _refusing("load_capability")
+    request_compaction = _refusing("request_compaction")
+    set_enqueue_priority = _refusing("set_enqueue_priority")
+    submit_output = _refusing("submit_output")
+    unload_capability = _refusing("unload_capability")
+
+
+def _step_context(ctx: RunContext[Any]) -> RunContext[Any]:
+    own = replace(ctx, pending_messages=[])
+    own.__class__ = _StepContext
+    return own
+
+
+def _changes(ctx: RunContext[Any], own: RunContext[Any]) -> dict[str, Any]:
+    """What the code of a step has added to the run."""
+    changes = {"enqueued": json.loads(_ENQUEUED.dump_json(own.pending_messages or [], by_alias=True))}
+    return {name: change for name, change in changes.items() if change}
+
+
+def _apply_changes(ctx: RunContext[Any], recorded: dict[str, Any]) -> dict[str, Any]:
+    """Returns the rest of the record."""
+    rest = dict(recorded)
+    queue: Any = ctx.pending_messages
+    for pending in _ENQUEUED.validate_json(json.dumps(rest.pop("enqueued", []))):
+        # Parallel tools end in another order in each attempt.
+        queue.append_in_call_order(pending, ctx._tool_call_order() or (ctx.run_step, 0))
+    return rest
 
 
 def _written(signal: Exception) -> dict[str, Any]:

@@ -34,6 +34,8 @@ Say = Callable[[dict[str, Any]], None]
 
 within_step: ContextVar[str | None] = ContextVar("within_step", default=None)
 """The name of the `job.step` that this code runs in."""
+on_request: ContextVar[Callable[[], None] | None] = ContextVar("on_request", default=None)
+"""Is called when this code requests a step."""
 
 
 class Continues(BaseException):
@@ -173,6 +175,8 @@ class Steps:
         if outer := within_step.get():
             self._refused_within[outer] = name
             raise RuntimeError(f"{name} can't be requested within job.step({outer!r}), which a later attempt skips")
+        if notify := on_request.get():
+            notify()
 
     def _check_closure(self, step: Step, work: object, owner: object, owners: str) -> None:
         if not (getattr(work, "__closure__", None) or getattr(work, "__defaults__", None) or isinstance(work, partial)):

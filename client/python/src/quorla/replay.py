@@ -110,6 +110,11 @@ class Replay:
             if not any(self._match(place, part) for part in (place.fingerprint[HALF:], "")):
                 self._take(place, self._beyond[place.name])
 
+    def has_unclaimed(self, name: str) -> bool:
+        """Whether a step with this name is recorded that this attempt has not requested yet."""
+        places = ((name, count) for count in range(self._beyond.get(name, 0)))
+        return any(place in self._records and place not in self._taken for place in places)
+
     def result(self, place: StepPosition) -> Record | None:
         """The record of a step, if that makes a request unnecessary."""
         record = place.record

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import threading
+import uuid
 from typing import Annotated, Any
 
 import pytest
-from agent_site import DIRECT, calls, names, refusal, site
+from agent_site import DIRECT, calls, in_memory, names, refusal, site
 from cluster import PATIENCE
 from langchain.agents import create_agent
 from langchain.agents.middleware import HumanInTheLoopMiddleware
@@ -200,7 +202,9 @@ def test_a_task_before_an_interrupt_is_not_repeated() -> None:
             return flow.invoke({})
 
     sent: list[str] = []
-    assert (site().run(run, [], ['{"ok": true}', "17"]).result, sent) == (["sent", {"ok": True}, "17"], ["ann"])
+    done = site().run(run, [], ['{"ok": true}', "17"])
+    assert (done.result, sent) == (["sent", {"ok": True}, "17"], ["ann"])
+    assert names(done) == ["tool/send_mail", "Continue?", "And now?"]
 
 
 def test_what_would_not_be_durable_is_refused() -> None:
@@ -217,3 +221,59 @@ def test_what_would_not_be_durable_is_refused() -> None:
     assert "use ainvoke" in refusal(site().run(blocking, []))
     graph = StateGraph(MessagesState).add_node(late).add_edge(START, "late").compile()
     assert "Ask in the next node" in refusal(site().run(running(graph), ["Hi"]))
+
+
+@BOTH
+def test_a_task_acts_once_also_with_other_arguments(is_async: bool) -> None:
+    def charge(card: str, _key: object) -> str:
+        charged.append(card)
+        return f"{card} {len(charged)}"
+
+    async def async_charge(card: str, key: object) -> str:
+        return charge(card, key)
+
+    @task
+    def order(card: str) -> Any:
+        return task(charge)(card, uuid.uuid4()).result()
+
+    @entrypoint()
+    def flow(card: str) -> Any:
+        return [order(card).result(), order(card).result(), interrupt("Ship?")]
+
+    @entrypoint()
+    async def async_flow(card: str) -> Any:
+        return [await order(card), await task(async_charge)(card, uuid.uuid4()), interrupt("Ship?")]
+
+    def plain(job: Job) -> Any:
+        with durable(job):
+            return [flow.invoke("visa"), flow.invoke("visa")]
+
+    async def awaited(job: AsyncJob) -> Any:
+        with durable(job):
+            return [await async_flow.ainvoke("visa"), await async_flow.ainvoke("visa")]
+
+    charged: list[str] = []
+    run, _ = in_memory(awaited if is_async else plain)
+    run.answer("now")
+    run.answer("later")
+    assert (run.result, len(charged)) == ([["visa 1", "visa 2", "now"], ["visa 3", "visa 4", "later"]], 4)
+
+
+def test_a_task_that_runs_beside_a_question_acts_once() -> None:
+    @task
+    async def charge() -> None:
+        charged.append(None)
+        await asyncio.sleep(0.3)  # The job could give up its slot meanwhile.
+
+    @entrypoint()
+    async def flow(job: Any) -> Any:
+        return (await asyncio.gather(charge(), job.ask("Ship?")))[1]
+
+    async def awaited(job: AsyncJob) -> Any:
+        with durable(job):
+            return await flow.ainvoke(job)
+
+    charged: list[None] = []
+    run, _ = in_memory(awaited)
+    run.answer("yes")
+    assert (run.result, len(charged)) == ("yes", 1)

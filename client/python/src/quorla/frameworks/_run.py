@@ -6,21 +6,25 @@ It knows no framework.
 from __future__ import annotations
 
 import asyncio
+import itertools
+import json
 import logging
 import re
 from collections.abc import Awaitable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any, Callable, TypedDict, TypeVar
+from typing import Any, Callable, NamedTuple, TypedDict, TypeVar
+from weakref import WeakKeyDictionary
 
 from quorla import values
 from quorla.amounts import Duration
 from quorla.async_job import AsyncJob
-from quorla.context import within_step
+from quorla.context import on_request, within_step
 from quorla.errors import Failure, Refused
 from quorla.functions import Job
+from quorla.replay import digest
 from quorla.step import NAME_BYTES_MAX
-from quorla.threads import in_thread, running_loop
+from quorla.threads import in_thread, running_loop, spare_loop
 
 C = TypeVar("C")
 
@@ -29,16 +33,25 @@ DENIED = "A person has denied this call, so the tool did not run."
 
 log = logging.getLogger("quorla")
 
+_counts: WeakKeyDictionary[Job | AsyncJob, dict[str, Iterator[int]]] = WeakKeyDictionary()
+
 
 class Options(TypedDict, total=False):
     """Options of all adapters."""
 
     unrecorded: Collection[str]
-    """The names of tools whose calls are not steps. They run in each attempt, and can request steps themselves."""
+    """The names of tools and tasks whose calls are not steps. They run in each attempt, and can request steps."""
     by: Sequence[str]
     """The names of the tokens whose holders may approve."""
     within: Duration | None
     """After this time, a question is answered with no."""
+
+
+class Codec(NamedTuple):
+    """Converts a result to what its step records, and back."""
+
+    write: Callable[[Any], Any]
+    read: Callable[[Any], Any]
 
 
 class Run:
@@ -105,6 +118,49 @@ class Run:
         with self._checking_step(name):
             return await self.job.step(name, _Work(work).run, arguments)
 
+    def unique(self, *parts: Any) -> str:
+        """A short name for these parts, and for how often the attempt has named them. Each attempt gets the same."""
+        key = digest(json.dumps([within_step.get(), *parts], default=_stable, skipkeys=True))
+        return digest(f"{key} {next(_counts.setdefault(self.job, {}).setdefault(key, itertools.count()))}")[:16]
+
+    def will_replay(self, name: str) -> bool:
+        """Whether an earlier attempt has recorded a step with this name that this one has not reached yet."""
+        return self.job._runner._replay.has_unclaimed(name)
+
+    def memoize(self, name: str, work: Callable[[], Any], codec: Codec) -> Any:
+        """Records the result of blocking work as a step, unless the work requests steps itself: a replay must reach
+        those, so it then runs in each attempt. An error is not recorded. The name must be `unique`.
+        """
+        if within_step.get():
+            return work()
+        if self.will_replay(name):
+            return codec.read(self.step(name, lambda: codec.write(work())))
+        with _Unrecorded(self) as unrecorded:
+            result = work()
+            if unrecorded.has_steps:
+                return result
+            return codec.read(self.step(name, unrecorded.hand_over(codec.write, result)))
+
+    async def async_memoize(self, name: str, work: Callable[[], Awaitable[Any]], codec: Codec) -> Any:
+        """The same for work on this event loop."""
+
+        async def written() -> Any:
+            return codec.write(await work())
+
+        async def record() -> Any:
+            return write()
+
+        if within_step.get():
+            return await work()
+        if self.will_replay(name):
+            return codec.read(await self.async_step(name, written))
+        with _Unrecorded(self) as unrecorded:
+            result = await work()
+            if unrecorded.has_steps:
+                return result
+            write = unrecorded.hand_over(codec.write, result)
+            return codec.read(await self.async_step(name, record))
+
     def ask(self, question: str, details: Any, answers: Sequence[str]) -> str:
         """Asks people."""
         if isinstance(self.job, AsyncJob):
@@ -163,6 +219,54 @@ class Run:
             raise self.refuse(unsupported(f"ask {question!r} within the step {step}", cure))
 
 
+class _Unrecorded:
+    """Work that becomes a step after it has run. Meanwhile the job keeps its slot, or the result would be lost."""
+
+    def __init__(self, run: Run) -> None:
+        run.check()
+        self.has_steps = False
+        self._waiting = run.job._runner.waiting
+        self._loop = run.job._loop or spare_loop()
+        self._is_open = False
+
+    def __enter__(self) -> _Unrecorded:
+        count_as_step()
+        self._token = on_request.set(self._requests_step)
+        self._loop.call_soon_threadsafe(self._open)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        on_request.reset(self._token)
+        self._release()
+
+    def hand_over(self, write: Callable[[Any], Any], result: Any) -> Callable[[], Any]:
+        """The code of the step that records the result. From its start on, that step keeps the slot."""
+
+        def work() -> Any:
+            self._release()
+            return write(result)
+
+        on_request.set(None)
+        return work
+
+    def _requests_step(self) -> None:
+        self.has_steps = True
+        self._release()
+
+    def _release(self) -> None:
+        with suppress(RuntimeError):  # The loop is closed.
+            self._loop.call_soon_threadsafe(self._close)
+
+    def _open(self) -> None:
+        self._is_open = True
+        self._waiting.open += 1
+
+    def _close(self) -> None:
+        if self._is_open:
+            self._is_open = False
+            self._waiting.__exit__()
+
+
 class _Work:
     """Unlike a closure, it gets no warning from `job.step`: what differs is in the name and the arguments."""
 
@@ -173,9 +277,15 @@ class _Work:
         return self._work()
 
 
-def step_name(tool: str, call_id: str | None) -> str:
+def count_as_step() -> None:
+    """Tells the memoized work around this code that a replay must get here."""
+    if notify := on_request.get():
+        notify()
+
+
+def step_name(tool: str, call_id: str | None, kind: str = "tool") -> str:
     """Some providers repeat their ids. Such calls are told apart by their arguments, and then by their order."""
-    name = f"tool/{tool}/{call_id}" if call_id else f"tool/{tool}"
+    name = f"{kind}/{tool}/{call_id}" if call_id else f"{kind}/{tool}"
     return re.sub(r"[^\w./:-]", "-", name, flags=re.ASCII)[:NAME_BYTES_MAX]
 
 
@@ -206,6 +316,13 @@ def _block(work: Callable[[], Awaitable[Any]], loop: asyncio.AbstractEventLoop) 
         return await work()
 
     return asyncio.run_coroutine_threadsafe(run(), loop).result()
+
+
+def _stable(value: Any) -> Any:
+    """JSON for a part of a name. Of a message, it has only the content, because its id is random."""
+    with suppress(values.InvalidValue):
+        return values.encode(getattr(value, "content", value))
+    return type(value).__name__
 
 
 def _snapshot(context: object) -> dict[str, str]:

@@ -11,14 +11,17 @@ from langgraph.pregel._read import DEFAULT_BOUND
 
 from quorla.errors import Failure
 from quorla.frameworks._run import Run
+from quorla.frameworks.langgraph import _tasks
 from quorla.frameworks.langgraph._interrupts import Answers
 
 
 def stream(run: Run, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any) -> Any:
     """All ways to run a graph end here."""
+    # An inner graph is known by the code that runs it, and an outer one by its input.
+    at = run.unique("graph", _tasks.position.get() or (arguments[0] if arguments else keywords.get("input")))
     own = copy.copy(graph)
     own.nodes = {
-        name: node if node.bound is DEFAULT_BOUND else node.copy({"bound": _Asking(run, node.bound)})
+        name: node if node.bound is DEFAULT_BOUND else node.copy({"bound": _Asking(run, node.bound, at)})
         for name, node in graph.nodes.items()
     }
     if isinstance(graph.checkpointer, BaseCheckpointSaver):
@@ -27,27 +30,32 @@ def stream(run: Run, method: Callable[..., Any], graph: Any, *arguments: Any, **
 
 
 class _Asking(Runnable[Any, Any]):
-    def __init__(self, run: Run, inner: Runnable[Any, Any]) -> None:
+    def __init__(self, run: Run, inner: Runnable[Any, Any], graph: str) -> None:
+        self._graph = graph
         self._run = run
         self._inner = inner
 
     def invoke(self, input: Any, config: RunnableConfig | None = None, **keywords: Any) -> Any:
-        answers = Answers(ensure_config(config))
+        answers = self._answers(ensure_config(config))
 
         def work() -> Any:
             with answers.config() as own:
                 return self._inner.invoke(input, own, **keywords)
 
-        return answers.run(self._run, work)
+        return answers.run(work)
 
     async def ainvoke(self, input: Any, config: RunnableConfig | None = None, **keywords: Any) -> Any:
-        answers = Answers(ensure_config(config))
+        answers = self._answers(ensure_config(config))
 
         async def work() -> Any:
             with answers.config() as own:
                 return await self._inner.ainvoke(input, own, **keywords)
 
-        return await answers.async_run(self._run, work)
+        return await answers.async_run(work)
+
+    def _answers(self, config: RunnableConfig) -> Answers:
+        about = config["metadata"]
+        return Answers(self._run, config, f"{self._graph} {about['langgraph_step']} {about['langgraph_path']}")
 
 
 def _pinned(run: Run, saver: BaseCheckpointSaver[Any]) -> BaseCheckpointSaver[Any]:

@@ -15,6 +15,7 @@ from langgraph._internal._constants import CONFIG_KEY_CALL, CONFIG_KEY_SCRATCHPA
 from langgraph.errors import GraphInterrupt
 
 from quorla.frameworks._run import DENIED, Run, approval, unsupported
+from quorla.frameworks.langgraph import _tasks
 
 QUESTION_CHARS_MAX = 200
 """A longer text becomes the details of its question."""
@@ -30,10 +31,14 @@ class Interrupted(Exception):
 class Answers:
     """Those of one node, or of one call of a tool. LangGraph shares them between parallel tools, and mixes them up."""
 
-    def __init__(self, config: RunnableConfig) -> None:
+    def __init__(self, run: Run, config: RunnableConfig, position: str) -> None:
         self.given: list[Any] = []
+        self._run = run
+        self._position = position
         self._config = config
         self._tasks: list[Any] = []
+        call = config.get("configurable", {}).get(CONFIG_KEY_CALL)
+        self._start_task: Any = call and _tasks.recording(run, call, position)
 
     @contextmanager
     def config(self) -> Iterator[RunnableConfig]:
@@ -47,7 +52,7 @@ class Answers:
         def call(*arguments: Any, **keywords: Any) -> Any:
             """A `@task` runs only in the first pass that reaches it."""
             if (index := next(tasks)) == len(self._tasks):
-                self._tasks.append(outer[CONFIG_KEY_CALL](*arguments, **keywords))
+                self._tasks.append(self._start_task(*arguments, **keywords))
             return self._tasks[index]
 
         def count_graph() -> Any:
@@ -63,6 +68,7 @@ class Answers:
         }
         config: RunnableConfig = {**self._config, "configurable": {**outer, **own}}
         token = var_child_runnable_config.set(config)
+        position_token = _tasks.position.set(self._position)
         try:
             yield config
         except GraphInterrupt as interrupt:
@@ -72,25 +78,26 @@ class Answers:
                 raise unsupported("interrupt a node that has run another graph", "Ask in the next node.") from None
             raise Interrupted(interrupt.args[0][0].value) from None
         finally:
+            _tasks.position.reset(position_token)
             var_child_runnable_config.reset(token)
 
-    def run(self, run: Run, work: Callable[[], Any]) -> Any:
+    def run(self, work: Callable[[], Any]) -> Any:
         """Repeats the work until it is not interrupted."""
         while True:
             try:
                 return work()
             except Interrupted as interrupted:
                 value = interrupted.value
-            self.given.append(_resume(value, [run.ask(*question) for question in _questions(value)]))
+            self.given.append(_resume(value, [self._run.ask(*question) for question in _questions(value)]))
 
-    async def async_run(self, run: Run, work: Callable[[], Awaitable[Any]]) -> Any:
+    async def async_run(self, work: Callable[[], Awaitable[Any]]) -> Any:
         """Repeats the work until it is not interrupted."""
         while True:
             try:
                 return await work()
             except Interrupted as interrupted:
                 value = interrupted.value
-            self.given.append(_resume(value, [await run.async_ask(*question) for question in _questions(value)]))
+            self.given.append(_resume(value, [await self._run.async_ask(*question) for question in _questions(value)]))
 
 
 class _No(str):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Awaitable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -10,16 +9,14 @@ from typing import Any, Callable
 
 from langchain_core.messages import BaseMessage, ToolMessage
 from langchain_core.runnables import RunnableConfig, ensure_config
-from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 from langgraph.errors import ParentCommand
 from langgraph.types import Command, Send
 
 from quorla.frameworks._run import Run, step_name
+from quorla.frameworks.langgraph import _tasks, _values
 from quorla.frameworks.langgraph._interrupts import Answers, Interrupted
 
 Method = Callable[..., Any]
-
-_SERIALIZER = JsonPlusSerializer()
 
 
 def run_in_node(run: Run, method: Method, node: Any, *arguments: Any) -> Any:
@@ -62,7 +59,7 @@ class _Call:
         self._name = step_name(call["name"], call["id"])
         self._is_recorded = run.records(call["name"])
         self._arguments = call["args"]
-        self._answers = Answers(config)
+        self._answers = Answers(run, config, run.unique("tool", _tasks.position.get(), self._name, self._arguments))
         self._state = state
 
     def run(self, tool: Callable[[RunnableConfig], Any]) -> Any:
@@ -78,7 +75,7 @@ class _Call:
         def step() -> Any:
             return self._read(self._run.step(self._name, record, self._given))
 
-        return self._answers.run(self._run, step if self._is_recorded else work)
+        return self._answers.run(step if self._is_recorded else work)
 
     async def async_run(self, tool: Callable[[RunnableConfig], Awaitable[Any]]) -> Any:
         async def work() -> Any:
@@ -93,7 +90,7 @@ class _Call:
         async def step() -> Any:
             return self._read(await self._run.async_step(self._name, record, self._given))
 
-        return await self._answers.async_run(self._run, step if self._is_recorded else work)
+        return await self._answers.async_run(step if self._is_recorded else work)
 
     @property
     def _given(self) -> Any:
@@ -113,14 +110,13 @@ class _Call:
     def _written(self, kind: str, value: Any) -> dict[str, Any]:
         if kind == "result" and type(value) is ToolMessage and value.artifact is None:
             return {"message": value.model_dump(mode="json", exclude_defaults=True)}
-        encoding, packed = _SERIALIZER.dumps_typed(value)
         ids = [message.id for message in _messages(self._state)] if any(_messages(value)) else []
-        return {"kind": kind, "encoding": encoding, "value": base64.b64encode(packed).decode(), "ids": ids}
+        return {"kind": kind, **_values.written(value), "ids": ids}
 
     def _read(self, record: dict[str, Any]) -> Any:
         if "message" in record:
             return ToolMessage(**record["message"])
-        value = _SERIALIZER.loads_typed((record["encoding"], base64.b64decode(record["value"])))
+        value = _values.read(record)
         # A handoff returns the messages of the state, which get random ids in each attempt.
         ids = dict(zip(record["ids"], (message.id for message in _messages(self._state))))
         for message in _messages(value):

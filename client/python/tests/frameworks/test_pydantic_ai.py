@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import pytest
 from agent_site import DIRECT, MCP_SERVER, calls, in_memory, names, refusal, site
 from fastmcp.client.transports import StdioTransport
-from pydantic_ai import Agent, ApprovalRequired, BinaryContent, ModelRetry, RunContext, Tool, ToolReturn
+from pydantic_ai import Agent, ApprovalRequired, BinaryContent, ModelRetry, RunContext, TextOutput, Tool, ToolReturn
 from pydantic_ai.mcp import MCPToolset
 from pydantic_ai.models.fallback import FallbackModel
 
 from quorla import AsyncJob, Job
 from quorla.frameworks.pydantic_ai import durable
 from quorla.testing import ToolCall
+
+
+@dataclass
+class Ticket:
+    number: int
 
 
 def mail(sent: list[str], **options: Any) -> Tool[Any]:
@@ -145,3 +151,33 @@ def test_other_changes_that_a_tool_makes_to_its_run_are_refused() -> None:
 
     run, _ = in_memory(running(Agent("openai:smart", tools=[shorten])), ToolCall("shorten"), "Done")
     assert "can't record ctx.request_compaction in the tool shorten" in refusal(run.wait())
+
+
+@pytest.mark.parametrize("mode", ["tool", "text"])
+def test_an_output_function_acts_once(mode: str) -> None:
+    def open_ticket(title: str) -> Ticket:
+        titles.append(title)
+        if title == "vague":
+            raise ModelRetry("say more")
+        return Ticket(len(titles))
+
+    async def run(job: AsyncJob) -> Any:
+        ticket = await running(agent)(job)
+        return [repr(ticket), await job.ask("Close?")]
+
+    titles: list[str] = []
+    agent = Agent("openai:smart", output_type=open_ticket if mode == "tool" else TextOutput(open_ticket))
+    answers = [ToolCall("final_result", {"title": one}) if mode == "tool" else one for one in ["vague", "clear"]]
+    done, model = in_memory(run, *answers)
+    done.answer("no")
+    assert (done.result, titles, len(model.calls)) == (["Ticket(number=2)", "no"], ["vague", "clear"], 2)
+    assert "say more" in str(model.calls[1])
+
+
+def test_an_output_function_can_request_steps() -> None:
+    async def confirm(context: RunContext[AsyncJob], text: str) -> str:
+        return await context.deps.ask(text)
+
+    run, _ = in_memory(running(Agent("openai:smart", deps_type=AsyncJob, output_type=TextOutput(confirm))), "Fine?")
+    run.answer("yes")
+    assert (run.result, names(run)) == ("yes", ["Fine?"])

@@ -40,7 +40,7 @@ class Options(TypedDict, total=False):
     """Options of all adapters."""
 
     unrecorded: Collection[str]
-    """The names of tools and tasks whose calls are not steps. They run in each attempt, and can request steps."""
+    """Names of tools, tasks and output functions that are not steps. They run in each attempt."""
     by: Sequence[str]
     """The names of the tokens whose holders may approve."""
     within: Duration | None

@@ -11,17 +11,18 @@ from typing import Any, NoReturn
 from pydantic import ConfigDict, TypeAdapter, ValidationError
 from pydantic_ai import DeferredToolRequests, DeferredToolResults, RunContext, ToolDenied, ToolReturn
 from pydantic_ai.capabilities import AbstractCapability, CapabilityOrdering
-from pydantic_ai.exceptions import ApprovalRequired, CallDeferred, ModelRetry, ToolFailed
+from pydantic_ai.exceptions import ApprovalRequired, CallDeferred, ModelRetry, ToolFailed, ToolRetryError
 from pydantic_ai.messages import ModelResponse, ToolCallPart
 from pydantic_ai.models import Model, ModelRequestContext
 from pydantic_ai.models.fallback import FallbackModel
 from pydantic_ai.models.wrapper import WrapperModel
+from pydantic_ai.output import OutputContext
 from pydantic_ai.run import PendingMessage
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 from typing_extensions import Unpack
 
-from quorla import AsyncJob, Job, failures
-from quorla.frameworks._run import DENIED, Options, Run, foreign_model, step_name, unsupported
+from quorla import AsyncJob, Job, failures, values
+from quorla.frameworks._run import DENIED, Codec, Options, Run, foreign_model, step_name, unsupported
 
 __all__ = ["durable"]
 
@@ -65,6 +66,32 @@ class _Durable(AbstractCapability[Any]):
         ]
         return response if parts == list(response.parts) else replace(response, parts=parts)
 
+    async def wrap_output_process(
+        self, ctx: RunContext[Any], *, output_context: OutputContext, output: Any, handler: Any
+    ) -> Any:
+        name = output_context.function_name or "function"
+        if not output_context.has_function or ctx.partial_output or not self.run.records(name):
+            return await handler(output)
+
+        async def work() -> Any:
+            try:
+                return await handler(output)
+            except ModelRetry as retry:
+                return retry
+            except ToolRetryError as error:
+                if not isinstance(error.tool_retry.content, str):
+                    raise
+                return ModelRetry(error.tool_retry.content)
+
+        # The validated output could have random defaults.
+        call = output_context.tool_call
+        texts = (message.text for message in ctx.messages[::-1] if isinstance(message, ModelResponse))
+        at = self.run.unique("output", [call.tool_call_id, call.args_as_json_str()] if call else next(texts, None))
+        result = await self.run.async_memoize(step_name(name, at, "output"), work, Codec(_written_output, _read_output))
+        if isinstance(result, ModelRetry):
+            raise result
+        return result
+
     async def handle_deferred_tool_calls(
         self, ctx: RunContext[Any], *, requests: DeferredToolRequests
     ) -> DeferredToolResults:
@@ -73,6 +100,21 @@ class _Durable(AbstractCapability[Any]):
             is_approved = await self.run.approves(call.tool_name, call.args_as_dict())
             results.approvals[call.tool_call_id] = is_approved or ToolDenied(DENIED)
         return results
+
+
+def _written_output(result: Any) -> dict[str, Any]:
+    if isinstance(result, ModelRetry):
+        return {"retry": result.message}
+    try:
+        return {"output": values.record(result, _read_output)}
+    except values.InvalidValue as error:
+        raise unsupported(f"record this output: {error}", "Name its function in unrecorded=.") from None
+
+
+def _read_output(recorded: dict[str, Any]) -> Any:
+    if "retry" in recorded:
+        return ModelRetry(recorded["retry"])
+    return values.recorded(recorded["output"], _read_output)
 
 
 def _model(run: Run, model: Model) -> Model:

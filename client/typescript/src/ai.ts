@@ -1,7 +1,9 @@
 // Makes the agents of Vercel's AI SDK durable (R121): it changes their settings, and the SDK runs them as always.
 
 import { type LanguageModel, type PrepareStepFunction, ToolLoopAgent, type ToolSet } from "ai";
+import { Marks } from "./ai/marks.js";
 import { clusterModel } from "./ai/models.js";
+import { Timeout } from "./ai/timeouts.js";
 import { type Approvals, type DurableOptions, Tools } from "./ai/tools.js";
 import type { Job } from "./steps/job.js";
 
@@ -37,14 +39,19 @@ export function durable<A extends { model: LanguageModel } | { settings: { model
 }
 
 function changes(settings: Settings, job: Job<unknown>, options: DurableOptions): Settings {
+  const marks = new Marks(job);
   const tools = new Tools(job, options, settings.tools ?? {});
   return {
     model: clusterModel(settings.model, job),
     ...(settings.tools && { tools: tools.steps(), toolApproval: tools.questions(settings.toolApproval) }),
     prepareStep: async (step) => {
       tools.check();
+      if (!step.stepNumber || !tools.timeout)
+        tools.timeout = new Timeout(marks, marks.unique("run", step.initialMessages));
+      const { timeout } = tools;
+      timeout.check();
       const prepared = await settings.prepareStep?.(step);
-      return prepared?.model ? { ...prepared, model: clusterModel(prepared.model, job) } : prepared;
+      return { ...prepared, model: timeout.watching(clusterModel(prepared?.model ?? step.model, job)) };
     },
   };
 }

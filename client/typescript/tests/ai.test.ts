@@ -228,3 +228,47 @@ test("a tool that waits within its step ends the job, and the model is not told"
   const run = await check(t, agent, [calls(["wait", {}])]);
   assert.match(run.failure?.message ?? "", /Name its tool in unrecorded/);
 });
+
+test("a replay stops where the time was up, and a second try of the program goes on", async (t) => {
+  for (const how of ["generate", "stream"] as const) {
+    const sent: string[] = [];
+    let looks = 0;
+    const agent = async (job: Job) => {
+      // It stands for the signal of `timeout`, and fires at a known point.
+      const timer = new AbortController();
+      const execute = () => {
+        if (++looks === 1) timer.abort(new DOMException("too slow", "TimeoutError"));
+        return "found";
+      };
+      const tools = { look: tool({ inputSchema: z.object({}), execute }), send_mail: mail(sent) };
+      const own = durable(new ToolLoopAgent({ model: openai("smart"), tools, onError: () => {} }), job);
+      const talk = async (abortSignal?: AbortSignal) =>
+        (await own[how]({ prompt, abortSignal, timeout: 600_000 })).text;
+      const first = await talk(timer.signal).catch((error) => error.name);
+      return [first, await job.ask("Again?"), await talk()];
+    };
+    const run = await check(t, agent, [calls(["look", {}]), calls(mailTo("ann")), { text: "Done" }], ["yes"]);
+    assert.deepEqual([await run.result(), sent], [["TimeoutError", "yes", "Done"], ["ann"]]);
+  }
+});
+
+test("the option timeout is repeated in a replay", async (t) => {
+  const sent: string[] = [];
+  const agent = async (job: Job) => {
+    const execute = (_: object, { abortSignal }: { abortSignal?: AbortSignal }) =>
+      abortSignal?.aborted ? [] : once(abortSignal as AbortSignal, "abort").then(() => []);
+    const tools = { look: tool({ inputSchema: z.object({}), execute }), send_mail: mail(sent) };
+    const talk = generateText(durable({ model: openai("smart"), prompt, stopWhen, tools, timeout: 500 }, job));
+    return talk.then(
+      ({ text }) => text,
+      (error) => job.ask(error.name),
+    );
+  };
+  const worker = new Worker();
+  const offered = worker.function("impatient", (_: null, job) => agent(job));
+  await script(t, [calls(["look", {}]), calls(mailTo("ann")), { text: "Done" }]);
+  t.after(await cluster.serve(worker));
+  const run = await cluster.start(offered, null);
+  await answer(run, "escalated");
+  assert.deepEqual([await run.result(), sent], ["escalated", []]);
+});

@@ -6,6 +6,7 @@ import type { Job } from "../steps/job.js";
 import { NAME_BYTES_MAX } from "../steps/names.js";
 import { StepWithinStep, scope } from "../steps/scope.js";
 import { unsupported } from "./models.js";
+import type { Timeout } from "./timeouts.js";
 
 export interface DurableOptions {
   /** The names of tools whose calls are not steps. They run in each attempt, and can request steps themselves. */
@@ -27,6 +28,8 @@ const TAG = "$javascript";
 /** The tools of one run. */
 export class Tools {
   #broken?: { error: unknown };
+  /** That of the latest call of `generateText` or `streamText`. */
+  timeout?: Timeout;
 
   constructor(
     private job: Job<unknown>,
@@ -42,9 +45,13 @@ export class Tools {
   steps(): ToolSet {
     return this.#each((name, tool) => {
       const execute = tool.execute?.bind(tool);
-      if (!execute || this.options.unrecorded?.includes(name)) return tool;
-      // The tools of an agent that runs within a step are part of that one.
-      const step: Execute = (...call) => (scope.getStore()?.step ? execute(...call) : this.#step(name, execute, call));
+      if (!execute) return tool;
+      const step: Execute = (input, call) => {
+        this.timeout?.check(call.toolCallId);
+        // The tools of an agent that runs within a step are part of that one.
+        const isRecorded = !this.options.unrecorded?.includes(name) && !scope.getStore()?.step;
+        return isRecorded ? this.#step(name, execute, [input, call]) : execute(input, call);
+      };
       return { ...tool, execute: step } as Tool;
     });
   }
@@ -73,7 +80,8 @@ export class Tools {
     if ((typeof status === "object" ? status.type : status) !== "user-approval") return status;
     const { by, within } = this.options;
     const terms = { answers: ["yes", "no"], by, within, otherwise: within === undefined ? undefined : "no" };
-    const answer = await this.job.ask(`Run ${tool}?`, { details: plain(input), ...terms });
+    const ask = () => this.job.ask(`Run ${tool}?`, { details: plain(input), ...terms });
+    const answer = await (this.timeout?.during(ask) ?? ask());
     return answer === "yes" ? "approved" : { type: "denied", reason: DENIED };
   }
 

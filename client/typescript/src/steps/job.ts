@@ -23,6 +23,7 @@ import type { EventPublished, Progress } from "../types.js";
 import { type Done, decode, encode, type Received } from "../values.js";
 import { cut, exceeds, RESULT_BYTES_MAX, toBytes, toText } from "../wire.js";
 import { limited } from "./failures.js";
+import { journals } from "./journal.js";
 import { isName, NAME_BYTES_MAX, programName, questionName } from "./names.js";
 import { checkRacers, madeOf, type Raced, type Racer, race } from "./races.js";
 import { digest } from "./replay.js";
@@ -114,6 +115,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     const { origin, ...given } = runner.call;
     this.#runner = runner;
     this.#host = host;
+    journals.set(this, runner.order.journal);
     this.id = given.job;
     this.fence = given.fence;
     this.attempt = given.attempt;

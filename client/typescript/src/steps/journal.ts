@@ -7,6 +7,7 @@
 //     ~STEP.N:MS  a timer of its own has fired: the one of this length, and the Nth that it set after the step's end
 //     #MARK:COUNT a step with this fingerprint has this count, even if its request has not arrived
 //     xSTEP       the step has lost a race, and is cancelled
+//     ^MARK       something has happened that is no step, such as the start of an approved tool
 //     @JOB        this job has written the following entries; a retry continues the order of its job
 //
 // Steps and jobs are short digests. Steps that were never open together with another one have no entries.
@@ -21,6 +22,9 @@ const LOSERS_MAX = 32;
 
 export const stepKey = ({ name, count }: Pick<StepPosition, "name" | "count">) => digest([name, count]).slice(0, 8);
 export const jobKey = (job = "") => digest(job).slice(0, 4);
+
+/** By the object of its job, for the adapter of the AI SDK. */
+export const journals = new WeakMap<object, Journal>();
 
 /** One word that an earlier attempt has written. */
 export interface Entry {
@@ -43,6 +47,7 @@ export class Journal {
   readonly entries: Entry[] = [];
   readonly named = new Set<string>();
   readonly cancelled = new Set<string>();
+  readonly marks = new Set<string>();
   readonly counts = new Map<string, number[]>();
   readonly ends = new Map<string, Entry>();
   readonly giveUps = new Map<string, Entry>();
@@ -68,6 +73,7 @@ export class Journal {
       const entry = { kind: word.charAt(0), step, value, isOwn: this.#isSigned };
       if (entry.kind === "@") this.#isSigned = step === jobKey(this.job);
       else if (entry.kind === "x") this.cancelled.add(step);
+      else if (entry.kind === "^") this.marks.add(step);
       else if (entry.kind === "#") this.counts.set(step, [...(this.counts.get(step) ?? []), Number(value)]);
       else if ("+!=-~".includes(entry.kind)) {
         this.named.add(step);

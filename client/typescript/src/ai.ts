@@ -40,7 +40,7 @@ export function durable<A extends { model: LanguageModel } | { settings: { model
 
 function changes(settings: Settings, job: Job<unknown>, options: DurableOptions): Settings {
   const marks = new Marks(job);
-  const tools = new Tools(job, options, settings.tools ?? {});
+  const tools = new Tools(job, marks, options, settings.tools ?? {});
   return {
     model: clusterModel(settings.model, job),
     ...(settings.tools && { tools: tools.steps(), toolApproval: tools.questions(settings.toolApproval) }),

@@ -112,14 +112,17 @@ test("the guide's agent runs as before, in memory, and across a killed worker", 
   assert.deepEqual((await before.output()).split("\n"), [...lines, "Done", ""]);
 
   await script(t, replies);
-  const first = node("worker.js", "looking for order 9");
+  const mailer = node("worker.js", "mailing ann");
   const run = await cluster.start("support", prompt, { attempts: 3 });
   await answer(run, "yes");
+  assert.equal(await mailer.ended, null);
+  const first = node("worker.js", "looking for order 9");
+  await answer(run, "done");
   assert.equal(await first.ended, null);
   const second = node("worker.js");
   assert.equal(await run.result(), "Done");
   await second.stop();
-  const printed = (first.stdout + second.stdout).trim().split("\n");
+  const printed = (mailer.stdout + first.stdout + second.stdout).trim().split("\n");
   const bodies = await paid();
   t.diagnostic(`${bodies.length} requests paid, tools run: ${printed.join(", ")}`);
   assert.deepEqual([...printed].sort(), [...lines, "looking for order 9"].sort());
@@ -129,8 +132,10 @@ test("the guide's agent runs as before, in memory, and across a killed worker", 
     "tool/find_order",
     "Run send_mail?",
     "tool/send_mail",
+    "Has send_mail done its work?",
     "tool/find_order",
   ]);
+  assert(bodies[2]?.includes("A person has confirmed"));
 });
 
 test("only the approved calls of a streamed run are made, in each format", async (t) => {

@@ -7,6 +7,7 @@
     ~STEP.N:MS  a timer of its own has fired: the one of this length, and the Nth that it set after the step's end
     #MARK:COUNT a step with this fingerprint has this count, even if its request has not arrived
     xSTEP       the step has lost a race, and is cancelled
+    ^MARK       something has happened that is no step, such as the start of an approved tool
     @JOB        this job has written the following entries; a retry continues the order of its job
 
 Steps and jobs are short digests. Steps that were never open together with another one have no entries.
@@ -80,6 +81,7 @@ class Journal:
         self.entries: list[Entry] = []
         self.named: set[str] = set()
         self.cancelled: set[str] = set()
+        self.marks: set[str] = set()
         self.counts: dict[str, list[int]] = {}
         self.ends: dict[str, Entry] = {}
         self.give_ups: dict[str, Entry] = {}
@@ -94,6 +96,8 @@ class Journal:
                 self._is_signed = step == self._author
             elif entry.kind == "x":
                 self.cancelled.add(step)
+            elif entry.kind == "^":
+                self.marks.add(step)
             elif entry.kind == "#":
                 self.counts.setdefault(step, []).append(int(value))
             elif entry.kind in "+!=-~":

@@ -29,13 +29,15 @@ REPLIES = [
 ]
 DYING = """
 import os
-# The first worker is a child, so that the framework is imported only once.
-child = os.fork()
-assert not child or os.waitpid(child, 0)[1] == 9
+# The first workers are children, so that the framework is imported only once.
+for last_line in ["mailing ann", "looking for order 9", None]:
+    if not last_line or not (child := os.fork()):
+        break
+    assert os.waitpid(child, 0)[1] == 9
 
 def print(line):
     os.write(1, f"{line}\\n".encode())
-    if not child and line == "looking for order 9":
+    if line == last_line:
         os.kill(os.getpid(), 9)
 """
 
@@ -63,7 +65,9 @@ def test_the_agent_can_be_tested_in_memory(framework: str, capsys: pytest.Captur
 
 
 @pytest.mark.parametrize("framework", FRAMEWORKS)
-def test_a_killed_worker_repeats_only_the_tool_that_it_was_in(framework: str, tmp_path: Path) -> None:
+def test_a_killed_worker_repeats_only_the_tool_that_it_was_in_unless_that_was_approved(
+    framework: str, tmp_path: Path
+) -> None:
     dying = f"import quorla.frameworks.{framework}{DYING}"
     (file := tmp_path / "support.py").write_text(f"import gc; gc.disable()\n{program(framework, dying)}worker.run()")
     cluster = site().cluster
@@ -73,6 +77,7 @@ def test_a_killed_worker_repeats_only_the_tool_that_it_was_in(framework: str, tm
         try:
             run = cluster.start("support", "Where are my orders?", attempts=3)
             site().answer(run, "yes")
+            run.question("Has send_mail done its work?").answer("done")
             assert run.result == REPLIES[-1]
         finally:
             os.killpg(both.pid, signal.SIGTERM)
@@ -80,4 +85,6 @@ def test_a_killed_worker_repeats_only_the_tool_that_it_was_in(framework: str, tm
     print(f"{framework}: {len(site().provider.requests)} requests paid at {site().paths()}, tools run: {dict(tools)}")
     assert tools == {"looking for order 7": 1, "looking for order 8": 1, "mailing ann": 1, "looking for order 9": 2}
     assert (len(site().provider.requests), site().paths(), DIRECT.requests) == (4, {PATHS[framework]}, [])
-    assert names(run) == [*["tool/find_order"] * 2, "Run send_mail?", "tool/send_mail", "tool/find_order"]
+    mail = ["Run send_mail?", "tool/send_mail", "Has send_mail done its work?"]
+    assert names(run) == [*["tool/find_order"] * 2, *mail, "tool/find_order"]
+    assert "A person has confirmed" in site().told()

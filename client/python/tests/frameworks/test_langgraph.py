@@ -24,6 +24,7 @@ from langgraph.types import Command, interrupt
 
 from quorla import AsyncJob, Job
 from quorla.frameworks.langgraph import durable
+from quorla.testing import ToolCall
 
 HELLO: Any = {"messages": ["Hello"]}
 BOTH = pytest.mark.parametrize("is_async", [False, True])
@@ -277,3 +278,26 @@ def test_a_task_that_runs_beside_a_question_acts_once() -> None:
     run, _ = in_memory(awaited)
     run.answer("yes")
     assert (run.result, len(charged)) == ("yes", 1)
+
+
+@pytest.mark.parametrize("asker", ["tool", "node"])
+def test_an_approved_tool_that_has_failed_runs_again_only_if_a_person_says_so(asker: str) -> None:
+    @tool
+    def pay() -> str:
+        """Its first two calls end without a result."""
+        assert asker == "node" or interrupt("Pay?")
+        payments.append(None)
+        if len(payments) < 3:
+            raise TimeoutError
+        return "paid"
+
+    def node(state: Any) -> Any:
+        assert interrupt("Pay?")
+        return {"messages": [pay.invoke(call) for call in state["messages"][-1].tool_calls]}
+
+    payments: list[None] = []
+    run, model = in_memory(running(graph_of([pay], node if asker == "node" else None)), ToolCall("pay"), "Done")
+    for count, answer in enumerate(["yes", "not-done", "not-done"]):
+        assert (run.question().name, len(payments)) == ("Has pay done its work?" if count else "Pay?", count)
+        run.answer(answer)
+    assert (run.result, len(payments), len(model.calls)) == (["Hello", "", "paid", "Done"], 3, 2)

@@ -3,7 +3,7 @@
 import type { Job } from "../steps/job.js";
 import { type Journal, journals } from "../steps/journal.js";
 import { digest } from "../steps/replay.js";
-import { scope } from "../steps/scope.js";
+import { asLibrary, scope } from "../steps/scope.js";
 
 const counts = new WeakMap<object, Map<string, number>>();
 
@@ -36,5 +36,13 @@ export class Marks {
   /** The cluster gets it before the function's next effect. */
   set(mark: string): void {
     this.#journal.add(`^${digest(mark)}`, true);
+  }
+
+  /** Sets it at once. False if an earlier attempt has set it. */
+  async claim(mark: string): Promise<boolean> {
+    if (this.has(mark)) return false;
+    this.set(mark);
+    await asLibrary(() => this.#journal.commit());
+    return true;
   }
 }

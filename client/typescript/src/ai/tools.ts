@@ -5,6 +5,7 @@ import type { Duration } from "../amounts.js";
 import type { Job } from "../steps/job.js";
 import { NAME_BYTES_MAX } from "../steps/names.js";
 import { StepWithinStep, scope } from "../steps/scope.js";
+import type { Marks } from "./marks.js";
 import { unsupported } from "./models.js";
 import type { Timeout } from "./timeouts.js";
 
@@ -23,16 +24,23 @@ type Execute = NonNullable<Tool["execute"]>;
 type Outcome = { output: string } | { thrown: string } | { error: { name: string; message: string } };
 
 const DENIED = "A person has denied this call, so the tool did not run.";
+const DONE = "A person has confirmed that this call has done its work. Its result was lost.";
+const UNKNOWN = { outcome: "unknown" };
 const TAG = "$javascript";
 
 /** The tools of one run. */
 export class Tools {
   #broken?: { error: unknown };
+  /** The tools of which a person has approved a call. */
+  #approved = new Set<string>();
+  /** The ids of the calls that have no result, and that a person has confirmed. */
+  #done = new Set<string>();
   /** That of the latest call of `generateText` or `streamText`. */
   timeout?: Timeout;
 
   constructor(
     private job: Job<unknown>,
+    private marks: Marks,
     private options: DurableOptions,
     private tools: ToolSet,
   ) {}
@@ -52,7 +60,10 @@ export class Tools {
         const isRecorded = !this.options.unrecorded?.includes(name) && !scope.getStore()?.step;
         return isRecorded ? this.#step(name, execute, [input, call]) : execute(input, call);
       };
-      return { ...tool, execute: step } as Tool;
+      const convert = tool.toModelOutput?.bind(tool);
+      const toModelOutput: Tool["toModelOutput"] =
+        convert && ((result) => (this.#done.has(result.toolCallId) ? { type: "text", value: DONE } : convert(result)));
+      return { ...tool, execute: step, toModelOutput } as Tool;
     });
   }
 
@@ -82,6 +93,7 @@ export class Tools {
     const terms = { answers: ["yes", "no"], by, within, otherwise: within === undefined ? undefined : "no" };
     const ask = () => this.job.ask(`Run ${tool}?`, { details: plain(input), ...terms });
     const answer = await (this.timeout?.during(ask) ?? ask());
+    if (answer === "yes") this.#approved.add(tool);
     return answer === "yes" ? "approved" : { type: "denied", reason: DENIED };
   }
 
@@ -99,15 +111,30 @@ export class Tools {
           : { thrown: written(error) };
       }
     };
-    let outcome: Outcome;
-    try {
-      outcome = await this.job.step(name, work, { input: plain(input) });
-    } catch (error) {
+    const outcome = await this.#once(tool, name, plain(input), work).catch((error) => {
       this.#broken ??= { error };
       throw error;
+    });
+    if (!outcome) {
+      this.#done.add(call.toolCallId);
+      return DONE;
     }
     if ("output" in outcome) return read(outcome.output);
     throw "error" in outcome ? Object.assign(new Error(), outcome.error) : read(outcome.thrown);
+  }
+
+  /** An approved call begins once, unless a person says that it has not done its work. Undefined if it has. */
+  async #once(tool: string, name: string, input: unknown, work: () => Promise<Outcome>): Promise<Outcome | undefined> {
+    for (;;) {
+      // A step can't note the start: the function may give up its slot between two steps, before the call has begun.
+      const mark = this.marks.unique("begun", name, input);
+      const once = async () => (!this.#approved.has(tool) || (await this.marks.claim(mark)) ? work() : UNKNOWN);
+      const outcome = await this.job.step(name, once, { input });
+      if (!("outcome" in outcome)) return outcome;
+      const terms = { details: input, answers: ["done", "not-done"], by: this.options.by };
+      const ask = () => this.job.ask(`Has ${tool} done its work?`, terms);
+      if ((await (this.timeout?.during(ask) ?? ask())) === "done") return undefined;
+    }
   }
 }
 

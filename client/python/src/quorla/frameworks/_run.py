@@ -11,6 +11,7 @@ import json
 import logging
 import re
 from collections.abc import Awaitable, Collection, Iterator, Sequence
+from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any, Callable, NamedTuple, TypedDict, TypeVar
@@ -30,6 +31,9 @@ C = TypeVar("C")
 
 DENIED = "A person has denied this call, so the tool did not run."
 """What the model is told."""
+DONE = "A person has confirmed that this call has done its work. Its result was lost."
+"""What the model is told of an approved call that was interrupted."""
+_UNKNOWN = {"outcome": "unknown"}
 
 log = logging.getLogger("quorla")
 
@@ -45,6 +49,16 @@ class Options(TypedDict, total=False):
     """The names of the tokens whose holders may approve."""
     within: Duration | None
     """After this time, a question is answered with no."""
+
+
+class ToolCall(NamedTuple):
+    """One call of a tool."""
+
+    tool: str
+    step: str
+    arguments: Any
+    is_approved: bool
+    """Then it begins only once, unless a person says that it has not done its work."""
 
 
 class Codec(NamedTuple):
@@ -70,10 +84,13 @@ class Run:
         if isinstance(unrecorded, str) or isinstance(by, str):
             raise TypeError('unrecorded and by are lists of names: unrecorded=["research"]')
         self.job = job
+        self.approved: set[str] = set()
+        """The tools of which a person has approved a call."""
         self._clients: dict[type, Any] = {}
         self._refusal: Exception | None = None
         self._unrecorded = frozenset(unrecorded)
-        self._terms: dict[str, Any] = {"by": by, "within": within, "otherwise": None if within is None else "no"}
+        self._by = by
+        self._expiry: dict[str, Any] = {} if within is None else {"within": within, "otherwise": "no"}
 
     def client(self, kind: type[C]) -> C:
         """A client for the cluster's models. `kind` is a class of the package `openai` or `anthropic`."""
@@ -118,6 +135,30 @@ class Run:
         with self._checking_step(name):
             return await self.job.step(name, _Work(work).run, arguments)
 
+    def tool_step(self, call: ToolCall, work: Callable[[], Any]) -> Any:
+        """Runs a call as a step. Returns None if it was interrupted, and a person says that it has done its work."""
+
+        def once(mark: str) -> Any:
+            return work() if not call.is_approved or self._begin(mark).result() else _UNKNOWN
+
+        while (recorded := self.step(call.step, partial(once, self._mark(call)), call.arguments)) == _UNKNOWN:
+            if self.ask(*_settlement(call), expires=False) == "done":
+                return None
+        return recorded
+
+    async def async_tool_step(self, call: ToolCall, work: Callable[[], Awaitable[Any]]) -> Any:
+        """The same for work on this event loop."""
+
+        async def once(mark: str) -> Any:
+            return await work() if not call.is_approved or await asyncio.wrap_future(self._begin(mark)) else _UNKNOWN
+
+        while True:
+            recorded = await self.async_step(call.step, partial(once, self._mark(call)), call.arguments)
+            if recorded != _UNKNOWN:
+                return recorded
+            if await self.async_ask(*_settlement(call), expires=False) == "done":
+                return None
+
     def unique(self, *parts: Any) -> str:
         """A short name for these parts, and for how often the attempt has named them. Each attempt gets the same."""
         key = digest(json.dumps([within_step.get(), *parts], default=_stable, skipkeys=True))
@@ -161,25 +202,29 @@ class Run:
             write = unrecorded.hand_over(codec.write, result)
             return codec.read(await self.async_step(name, record))
 
-    def ask(self, question: str, details: Any, answers: Sequence[str]) -> str:
+    def ask(self, question: str, details: Any, answers: Sequence[str], *, expires: bool = True) -> str:
         """Asks people."""
         if isinstance(self.job, AsyncJob):
-            return str(_on_loop(self.job, partial(self.async_ask, question, details, answers)))
+            return str(_on_loop(self.job, partial(self.async_ask, question, details, answers, expires=expires)))
         self._check_outside(question)
         with self._keeping_refusals():
-            return self.job.ask(question, details, answers=answers, **self._terms)
+            return self.job.ask(question, details, answers=answers, by=self._by, **self._expiry if expires else {})
 
-    async def async_ask(self, question: str, details: Any, answers: Sequence[str]) -> str:
+    async def async_ask(self, question: str, details: Any, answers: Sequence[str], *, expires: bool = True) -> str:
         """Asks people."""
         if not isinstance(self.job, AsyncJob):
-            return await in_thread(self.ask, question, details, answers)
+            return await in_thread(partial(self.ask, question, details, answers, expires=expires))
         self._check_outside(question)
         with self._keeping_refusals():
-            return await self.job.ask(question, details, answers=answers, **self._terms)
+            expiry = self._expiry if expires else {}
+            return await self.job.ask(question, details, answers=answers, by=self._by, **expiry)
 
     async def approves(self, tool: str, arguments: Any) -> bool:
         """Asks people whether a tool may run."""
-        return await self.async_ask(*approval(tool, arguments)) == "yes"
+        is_approved = await self.async_ask(*approval(tool, arguments)) == "yes"
+        if is_approved:
+            self.approved.add(tool)
+        return is_approved
 
     @contextmanager
     def watching(self, tool: str, context: object) -> Iterator[None]:
@@ -194,6 +239,25 @@ class Run:
                 ", ".join(changed),
                 tool,
             )
+
+    def _mark(self, call: ToolCall) -> str:
+        return self.unique("begun", call.step, call.arguments)
+
+    def _begin(self, mark: str) -> Future[bool]:
+        """Commits that an approved call begins. False if it has begun in an earlier attempt.
+
+        A step can't note this: the function may give up its slot between two steps, before the call has begun.
+        """
+
+        async def begin() -> bool:
+            journal = self.job._runner.order.journal
+            if mark in journal.marks:
+                return False
+            journal.add(f"^{mark}", is_choice=True)
+            await journal.commit()
+            return True
+
+        return asyncio.run_coroutine_threadsafe(begin(), self.job._loop or spare_loop())
 
     @contextmanager
     def _checking_step(self, name: str) -> Iterator[None]:
@@ -292,6 +356,10 @@ def step_name(tool: str, call_id: str | None, kind: str = "tool") -> str:
 def approval(tool: str, arguments: Any) -> tuple[str, Any, Sequence[str]]:
     """The question whether a tool may run, its details and its answers."""
     return f"Run {tool}?", arguments, ("yes", "no")
+
+
+def _settlement(call: ToolCall) -> tuple[str, Any, Sequence[str]]:
+    return f"Has {call.tool} done its work?", call.arguments, ("done", "not-done")
 
 
 def unsupported(what: str, cure: str) -> Failure:

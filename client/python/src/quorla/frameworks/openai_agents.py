@@ -22,7 +22,7 @@ from openai import AsyncOpenAI
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Failure, Job, JobNotSucceeded, values
-from quorla.frameworks._run import DENIED, Options, Run, foreign_model, step_name, unsupported
+from quorla.frameworks._run import DENIED, DONE, Options, Run, ToolCall, foreign_model, step_name, unsupported
 
 __all__ = ["durable"]
 
@@ -184,7 +184,10 @@ async def _invoke(run: Run, tool: FunctionTool, context: ToolContext[Any], argum
                 return {"value": output, "text": str(output)}
         return str(output)
 
-    recorded = await run.async_step(step_name(tool.name, context.tool_call_id), work, _parsed(arguments))
+    step = step_name(tool.name, context.tool_call_id)
+    recorded = await run.async_tool_step(ToolCall(tool.name, step, _parsed(arguments), tool.name in run.approved), work)
+    if recorded is None:
+        return DONE
     if isinstance(recorded, str):
         return recorded
     # The model gets the text, which must be the same in each process. That of a set, for example, is not.

@@ -22,7 +22,7 @@ from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Job, failures, values
-from quorla.frameworks._run import DENIED, Codec, Options, Run, foreign_model, step_name, unsupported
+from quorla.frameworks._run import DENIED, DONE, Codec, Options, Run, ToolCall, foreign_model, step_name, unsupported
 
 __all__ = ["durable"]
 
@@ -165,8 +165,9 @@ class _Steps(WrapperToolset[Any]):
         calls = (call for message in ctx.messages[::-1] for call in message.parts if isinstance(call, ToolCallPart))
         arguments = next((call.args_as_dict() for call in calls if call.tool_call_id == ctx.tool_call_id), None)
         given = {"approved": arguments} if ctx.tool_call_approved else arguments
-        recorded = await self.run.async_step(step_name(name, ctx.tool_call_id), work, given)
-        return _read(_apply_changes(ctx, recorded))
+        call = ToolCall(name, step_name(name, ctx.tool_call_id), given, ctx.tool_call_approved)
+        recorded = await self.run.async_tool_step(call, work)
+        return DONE if recorded is None else _read(_apply_changes(ctx, recorded))
 
 
 def _refusing(method: str) -> Any:

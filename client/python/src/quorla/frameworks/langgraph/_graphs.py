@@ -10,12 +10,12 @@ from langgraph.checkpoint.base import BaseCheckpointSaver, CheckpointTuple
 from langgraph.pregel._read import DEFAULT_BOUND
 
 from quorla.errors import Failure
-from quorla.frameworks._run import Run
 from quorla.frameworks.langgraph import _tasks
 from quorla.frameworks.langgraph._interrupts import Answers
+from quorla.frameworks.langgraph._models import CountingRun
 
 
-def stream(run: Run, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any) -> Any:
+def stream(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any) -> Any:
     """All ways to run a graph end here."""
     # An inner graph is known by the code that runs it, and an outer one by its input.
     at = run.unique("graph", _tasks.position.get() or (arguments[0] if arguments else keywords.get("input")))
@@ -30,7 +30,7 @@ def stream(run: Run, method: Callable[..., Any], graph: Any, *arguments: Any, **
 
 
 class _Asking(Runnable[Any, Any]):
-    def __init__(self, run: Run, inner: Runnable[Any, Any], graph: str) -> None:
+    def __init__(self, run: CountingRun, inner: Runnable[Any, Any], graph: str) -> None:
         self._graph = graph
         self._run = run
         self._inner = inner
@@ -58,7 +58,7 @@ class _Asking(Runnable[Any, Any]):
         return Answers(self._run, config, f"{self._graph} {about['langgraph_step']} {about['langgraph_path']}")
 
 
-def _pinned(run: Run, saver: BaseCheckpointSaver[Any]) -> BaseCheckpointSaver[Any]:
+def _pinned(run: CountingRun, saver: BaseCheckpointSaver[Any]) -> BaseCheckpointSaver[Any]:
     """The latest checkpoint may be of an earlier attempt, and have its input already. So a step chooses one."""
 
     def get_tuple(config: RunnableConfig) -> CheckpointTuple | None:

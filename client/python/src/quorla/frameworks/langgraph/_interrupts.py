@@ -14,8 +14,9 @@ from langchain_core.runnables.config import var_child_runnable_config
 from langgraph._internal._constants import CONFIG_KEY_CALL, CONFIG_KEY_SCRATCHPAD, CONFIG_KEY_SEND, RESUME
 from langgraph.errors import GraphInterrupt
 
-from quorla.frameworks._run import DENIED, Run, approval, unsupported
+from quorla.frameworks._run import DENIED, approval, unsupported
 from quorla.frameworks.langgraph import _tasks
+from quorla.frameworks.langgraph._models import CountingRun
 
 QUESTION_CHARS_MAX = 200
 """A longer text becomes the details of its question."""
@@ -31,7 +32,7 @@ class Interrupted(Exception):
 class Answers:
     """Those of one node, or of one call of a tool. LangGraph shares them between parallel tools, and mixes them up."""
 
-    def __init__(self, run: Run, config: RunnableConfig, position: str) -> None:
+    def __init__(self, run: CountingRun, config: RunnableConfig, position: str) -> None:
         self.given: list[Any] = []
         self._run = run
         self._position = position
@@ -88,7 +89,7 @@ class Answers:
                 return work()
             except Interrupted as interrupted:
                 value = interrupted.value
-            self.given.append(_resume(value, [self._run.ask(*question) for question in _questions(value)]))
+            self._add(value, [self._run.ask(*question) for question in _questions(value)])
 
     async def async_run(self, work: Callable[[], Awaitable[Any]]) -> Any:
         """Repeats the work until it is not interrupted."""
@@ -97,7 +98,13 @@ class Answers:
                 return await work()
             except Interrupted as interrupted:
                 value = interrupted.value
-            self.given.append(_resume(value, [await self._run.async_ask(*question) for question in _questions(value)]))
+            self._add(value, [await self._run.async_ask(*question) for question in _questions(value)])
+
+    def _add(self, value: Any, answers: list[str]) -> None:
+        self.given.append(_resume(value, answers))
+        actions = _actions(value)
+        self._run.approved.update(action["name"] for action, answer in zip(actions, answers) if answer == "yes")
+        self._run.has_answer |= not actions
 
 
 class _No(str):

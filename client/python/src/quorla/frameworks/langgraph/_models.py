@@ -26,6 +26,8 @@ class CountingRun(Run, BaseCallbackHandler):
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
+        self.has_answer = False
+        """Whether a person has answered an interrupt since the last request. That may have approved any tool."""
         self._lock = threading.Lock()
         self._unanswered = 0
         self._names: dict[object, str] = {}
@@ -33,6 +35,7 @@ class CountingRun(Run, BaseCallbackHandler):
     def count_request(self) -> None:
         """A request goes to the cluster."""
         self.check()
+        self.has_answer = self.has_answer and within_step.get() is not None
         with self._lock:
             self._unanswered += within_step.get() is None
 

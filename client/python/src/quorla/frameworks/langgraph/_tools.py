@@ -12,28 +12,29 @@ from langchain_core.runnables import RunnableConfig, ensure_config
 from langgraph.errors import ParentCommand
 from langgraph.types import Command, Send
 
-from quorla.frameworks._run import Run, step_name
+from quorla.frameworks._run import DONE, ToolCall, step_name
 from quorla.frameworks.langgraph import _tasks, _values
 from quorla.frameworks.langgraph._interrupts import Answers, Interrupted
+from quorla.frameworks.langgraph._models import CountingRun
 
 Method = Callable[..., Any]
 
 
-def run_in_node(run: Run, method: Method, node: Any, *arguments: Any) -> Any:
+def run_in_node(run: CountingRun, method: Method, node: Any, *arguments: Any) -> Any:
     """One call in a `ToolNode`."""
     call, input_type, runtime = arguments
     step = _Call(run, call, runtime.config, runtime.state)
     return step.run(lambda config: method(node, call, input_type, replace(runtime, config=config)))
 
 
-def async_run_in_node(run: Run, method: Method, node: Any, *arguments: Any) -> Any:
+def async_run_in_node(run: CountingRun, method: Method, node: Any, *arguments: Any) -> Any:
     """One call in a `ToolNode`."""
     call, input_type, runtime = arguments
     step = _Call(run, call, runtime.config, runtime.state)
     return step.async_run(lambda config: method(node, call, input_type, replace(runtime, config=config)))
 
 
-def run_alone(run: Run, method: Method, tool: Any, tool_input: Any, *arguments: Any, **keywords: Any) -> Any:
+def run_alone(run: CountingRun, method: Method, tool: Any, tool_input: Any, *arguments: Any, **keywords: Any) -> Any:
     """A tool that the function of a node calls itself."""
     if not run.records(tool.name):
         return method(tool, tool_input, *arguments, **keywords)
@@ -42,7 +43,9 @@ def run_alone(run: Run, method: Method, tool: Any, tool_input: Any, *arguments: 
     return step.run(lambda config: method(tool, tool_input, *arguments, **{**keywords, "config": config}))
 
 
-def async_run_alone(run: Run, method: Method, tool: Any, tool_input: Any, *arguments: Any, **keywords: Any) -> Any:
+def async_run_alone(
+    run: CountingRun, method: Method, tool: Any, tool_input: Any, *arguments: Any, **keywords: Any
+) -> Any:
     """A tool that the function of a node calls itself."""
     if not run.records(tool.name):
         return method(tool, tool_input, *arguments, **keywords)
@@ -54,8 +57,10 @@ def async_run_alone(run: Run, method: Method, tool: Any, tool_input: Any, *argum
 class _Call:
     """Each pass through the tool is a step. One that ends in an interrupt records its value."""
 
-    def __init__(self, run: Run, call: dict[str, Any], config: RunnableConfig, state: Any) -> None:
+    def __init__(self, run: CountingRun, call: dict[str, Any], config: RunnableConfig, state: Any) -> None:
         self._run = run
+        self._tool = call["name"]
+        self._id = call["id"]
         self._name = step_name(call["name"], call["id"])
         self._is_recorded = run.records(call["name"])
         self._arguments = call["args"]
@@ -73,7 +78,7 @@ class _Call:
             return record
 
         def step() -> Any:
-            return self._read(self._run.step(self._name, record, self._given))
+            return self._read(self._run.tool_step(self._call(), record))
 
         return self._answers.run(step if self._is_recorded else work)
 
@@ -88,14 +93,15 @@ class _Call:
             return record
 
         async def step() -> Any:
-            return self._read(await self._run.async_step(self._name, record, self._given))
+            return self._read(await self._run.async_tool_step(self._call(), record))
 
         return await self._answers.async_run(step if self._is_recorded else work)
 
-    @property
-    def _given(self) -> Any:
+    def _call(self) -> ToolCall:
         answers = self._answers.given
-        return {"arguments": self._arguments, "answers": answers} if answers else self._arguments
+        given = {"arguments": self._arguments, "answers": answers} if answers else self._arguments
+        is_approved = bool(answers) or self._tool in self._run.approved or self._run.has_answer
+        return ToolCall(self._tool, self._name, given, is_approved)
 
     @contextmanager
     def _recording(self) -> Iterator[dict[str, Any]]:
@@ -113,7 +119,9 @@ class _Call:
         ids = [message.id for message in _messages(self._state)] if any(_messages(value)) else []
         return {"kind": kind, **_values.written(value), "ids": ids}
 
-    def _read(self, record: dict[str, Any]) -> Any:
+    def _read(self, record: dict[str, Any] | None) -> Any:
+        if record is None:
+            return ToolMessage(DONE, name=self._tool, tool_call_id=self._id) if self._id else DONE
         if "message" in record:
             return ToolMessage(**record["message"])
         value = _values.read(record)

@@ -18,6 +18,7 @@ from agent_site import DIRECT, MCP_SERVER, calls, in_memory, names, refusal, sit
 from agents import Agent, RunContextWrapper, Runner, function_tool, handoff
 from agents.mcp import MCPServerStdio
 from agents.testing import ScriptedModel
+from provider import Reply
 
 from quorla import AsyncJob, Failure, Job
 from quorla.frameworks.openai_agents import durable
@@ -36,6 +37,12 @@ def mail(sent: list[str], needs_approval: Any = False) -> agents.FunctionTool:
         return "sent"
 
     return send_mail
+
+
+def says(item: dict[str, Any]) -> Reply:
+    """A response with this one item."""
+    head = {"id": "resp_1", "object": "response", "created_at": 0, "model": "smart", "status": "completed"}
+    return Reply(body={**head, "output": [item]})
 
 
 def running(agent: Agent[Any], **options: Any) -> Any:
@@ -242,3 +249,26 @@ def test_a_session_gets_the_context_that_names_its_tenant() -> None:
     done, model = in_memory(run)
     assert (done.result, [len(body["input"]) for body in model.calls]) == (None, [1, 1])
     assert {tenant: len(items) for tenant, items in stored.items()} == {"ann": 2, "bob": 2}
+
+
+def test_the_approvals_of_hosted_and_local_tools_are_questions() -> None:
+    def execute(request: Any) -> str:
+        commands.extend(request.data.action.commands)
+        return "removed"
+
+    commands: list[str] = []
+    hosted = agents.HostedMCPTool({"type": "mcp", "server_label": "shop", "server_url": DIRECT.url})
+    shell = agents.ShellTool(executor=execute, needs_approval=True)
+    agent = Agent(name="support", model="smart", tools=[hosted, shell])
+    refund = {
+        "type": "mcp_approval_request",
+        "id": "mcpr_1",
+        "server_label": "shop",
+        "name": "refund",
+        "arguments": "{}",
+    }
+    remove = {"type": "shell_call", "id": "sh_1", "call_id": "1", "status": "completed", "action": {"commands": ["rm"]}}
+    run = site().run(running(agent, unrecorded=["shell"]), [says(refund), says(remove), "Done"], ["yes", "no"])
+    assert (run.result, names(run), commands) == ("Done", ["Run refund?", "Run shell?"], [])
+    assert '"approve": true' in site().told()
+    assert "has denied" in site().told()

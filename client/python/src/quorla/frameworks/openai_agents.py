@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 import agents
 from agents import Agent, FunctionTool, Handoff, Model, RunConfig, RunContextWrapper, Tool, ToolGuardrailFunctionOutput
@@ -151,7 +151,7 @@ def _tool(run: Run, tool: Tool) -> Tool:
             unsupported(f"record the calls of a {type(tool).__name__}", f"Name {tool.name!r} in unrecorded=.")
         )
     if not isinstance(tool, FunctionTool):
-        return tool
+        return _asking(run, tool)
     own = copy.copy(tool)
     if tool.needs_approval is not False:
         # Unlike an interruption, a guardrail does not end a streamed run.
@@ -163,6 +163,35 @@ def _tool(run: Run, tool: Tool) -> Tool:
         own.timeout_seconds = None  # It applies within the step, so that its outcome is recorded.
         own.on_invoke_tool = partial(_invoke, run, tool)
     return own
+
+
+def _asking(run: Run, tool: Tool) -> Tool:
+    """A tool that is no function has a callback for its approvals. Without a decision, the run would end."""
+
+    async def approve_hosted(request: agents.MCPToolApprovalRequest) -> Any:
+        return _decision(await run.approves(request.data.name, _parsed(request.data.arguments)))
+
+    async def approve_local(callback: Any, context: RunContextWrapper[Any], item: agents.ToolApprovalItem) -> Any:
+        decision = callback and callback(context, item)
+        decision = await decision if inspect.isawaitable(decision) else decision
+        if decision and decision.get("approve") is not None:
+            return decision
+        call: Any = item.raw_item if isinstance(item.raw_item, dict) else item.raw_item.model_dump(exclude_none=True)
+        details = {name: call[name] for name in ("action", "operation", "operations", "input") if name in call}
+        return _decision(await run.approves(tool.name, details))
+
+    own: Any = copy.copy(tool)
+    if isinstance(tool, agents.HostedMCPTool) and not tool.on_approval_request:
+        own.on_approval_request = approve_hosted
+    elif getattr(tool, "needs_approval", False):
+        own.on_approval = partial(approve_local, own.on_approval)
+    else:
+        return tool
+    return cast(Tool, own)
+
+
+def _decision(is_approved: bool) -> dict[str, Any]:
+    return {"approve": True} if is_approved else {"approve": False, "reason": DENIED}
 
 
 async def _approve(run: Run, tool: FunctionTool, call: agents.ToolInputGuardrailData) -> ToolGuardrailFunctionOutput:

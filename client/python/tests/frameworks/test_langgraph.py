@@ -301,3 +301,11 @@ def test_an_approved_tool_that_has_failed_runs_again_only_if_a_person_says_so(as
         assert (run.question().name, len(payments)) == ("Has pay done its work?" if count else "Pay?", count)
         run.answer(answer)
     assert (run.result, len(payments), len(model.calls)) == (["Hello", "", "paid", "Done"], 3, 2)
+
+
+def test_a_breakpoint_is_refused_before_the_graph_starts() -> None:
+    inner = create_agent("openai:smart", [mail([])], interrupt_before=["tools"])
+    outer = StateGraph(MessagesState).add_node("inner", inner).add_edge(START, "inner").compile()
+    for graph in [inner, outer]:
+        run, model = in_memory(running(graph), ToolCall("send_mail", {"to": "ann"}))
+        assert ("can't stop at interrupt_before" in refusal(run.wait()), model.calls) == (True, [])

@@ -8,8 +8,10 @@ from typing import Any, Callable
 from langchain_core.runnables import Runnable, RunnableConfig, ensure_config
 from langgraph.checkpoint.base import BaseCheckpointSaver, CheckpointTuple
 from langgraph.pregel._read import DEFAULT_BOUND
+from langgraph.types import Command
 
 from quorla.errors import Failure
+from quorla.frameworks._run import unsupported
 from quorla.frameworks.langgraph import _tasks
 from quorla.frameworks.langgraph._interrupts import Answers
 from quorla.frameworks.langgraph._models import CountingRun
@@ -17,8 +19,10 @@ from quorla.frameworks.langgraph._models import CountingRun
 
 def stream(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any) -> Any:
     """All ways to run a graph end here."""
+    given = arguments[0] if arguments else keywords.get("input")
+    _check_breakpoints(run, graph, given, keywords)
     # An inner graph is known by the code that runs it, and an outer one by its input.
-    at = run.unique("graph", _tasks.position.get() or (arguments[0] if arguments else keywords.get("input")))
+    at = run.unique("graph", _tasks.position.get() or given)
     own = copy.copy(graph)
     own.nodes = {
         name: node if node.bound is DEFAULT_BOUND else node.copy({"bound": _Asking(run, node.bound, at)})
@@ -27,6 +31,19 @@ def stream(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments:
     if isinstance(graph.checkpointer, BaseCheckpointSaver):
         own.checkpointer = _pinned(run, graph.checkpointer)
     return method(own, *arguments, **keywords)
+
+
+def _check_breakpoints(run: CountingRun, graph: Any, given: Any, keywords: dict[str, Any]) -> None:
+    """A breakpoint asks no question: the graph just returns."""
+    graphs = [graph, *(inner for _, inner in graph.get_subgraphs(recurse=True))]
+    nodes = [getattr(one, f"interrupt_{when}_nodes", None) for one in graphs for when in ("before", "after")]
+    if not (any(nodes) or keywords.get("interrupt_before") or keywords.get("interrupt_after")):
+        return
+    # A job that resumes a thread, or has started this graph in an earlier attempt, handles its breakpoints itself.
+    run.has_breakpoints |= given is None or isinstance(given, Command) or run.will_replay("checkpoint")
+    if not run.has_breakpoints:
+        cure = "Call interrupt() in the node, or use HumanInTheLoopMiddleware."
+        raise run.refuse(unsupported("stop at interrupt_before or interrupt_after", cure))
 
 
 class _Asking(Runnable[Any, Any]):

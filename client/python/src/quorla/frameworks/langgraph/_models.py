@@ -28,6 +28,7 @@ class CountingRun(Run, BaseCallbackHandler):
         super().__init__(*arguments, **options)
         self.has_answer = False
         """Whether a person has answered an interrupt since the last request. That may have approved any tool."""
+        self.has_breakpoints = False
         self._lock = threading.Lock()
         self._unanswered = 0
         self._names: dict[object, str] = {}

@@ -13,7 +13,7 @@ import { generateText, isStepCount, streamText, ToolLoopAgent, tool, wrapLanguag
 import { MockLanguageModelV4 } from "ai/test";
 import { Failure, type Job, Worker } from "quorla";
 import { clusterModel, durable } from "quorla/ai";
-import type { Run } from "quorla/testing";
+import { Cluster, type Run } from "quorla/testing";
 import { z } from "zod";
 import { blocks, directoryWith, eventually, PACKAGE, Process, PYTHON, ROOT, startCluster } from "./harness.js";
 
@@ -75,6 +75,15 @@ async function check(t: TestContext, agent: (job: Job) => Promise<unknown>, repl
   assert.equal((await paid()).length, replies.length, run.failure?.message);
   assert.deepEqual(results[1], results[0]);
   return run;
+}
+
+/** Starts the agent on a cluster in memory, where it begins again after each step. */
+async function inMemory(agent: (job: Job) => Promise<unknown>, ...answers: Parameters<Cluster["model"]>[1][]) {
+  const worker = new Worker();
+  const offered = worker.function("agent", { attempts: 3 }, (_: null, job) => agent(job));
+  const memory = new Cluster(worker);
+  const model = memory.model("smart", ...answers);
+  return { run: await memory.start(offered, null), model };
 }
 
 function mail(sent: string[], needsApproval?: (input: { to: string }) => boolean) {
@@ -276,4 +285,12 @@ test("the option timeout is repeated in a replay", async (t) => {
   const run = await cluster.start(offered, null);
   await answer(run, "escalated");
   assert.deepEqual([await run.result(), sent], ["escalated", []]);
+});
+
+test("a hosted tool that needs approvals is refused", async () => {
+  const tools = { shop: openai.tools.mcp({ serverLabel: "shop", serverUrl: url, requireApproval: "always" }) };
+  const agent = async (job: Job) => (await generateText(durable({ model: openai("smart"), prompt, tools }, job))).text;
+  const { run, model } = await inMemory(agent, "Done");
+  await assert.rejects(run.result(), /can't ask for the approvals of the hosted tool shop/);
+  assert.equal(model.calls.length, 0);
 });

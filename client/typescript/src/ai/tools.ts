@@ -52,6 +52,9 @@ export class Tools {
 
   steps(): ToolSet {
     return this.#each((name, tool) => {
+      // The answer would have to refer to state at the provider.
+      if (tool.type === "provider" && (tool.args.requireApproval ?? "never") !== "never")
+        throw unsupported(`ask for the approvals of the hosted tool ${name}`, "Get its tools with createMCPClient.");
       const execute = tool.execute?.bind(tool);
       if (!execute) return tool;
       const step: Execute = (input, call) => {

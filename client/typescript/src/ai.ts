@@ -3,6 +3,7 @@
 import { type LanguageModel, type PrepareStepFunction, ToolLoopAgent, type ToolSet } from "ai";
 import { Marks } from "./ai/marks.js";
 import { clusterModel } from "./ai/models.js";
+import { failing, type Transform } from "./ai/streams.js";
 import { Timeout } from "./ai/timeouts.js";
 import { type Approvals, type DurableOptions, Tools } from "./ai/tools.js";
 import type { Job } from "./steps/job.js";
@@ -14,6 +15,7 @@ interface Settings {
   tools?: ToolSet;
   toolApproval?: Approvals;
   prepareStep?: PrepareStepFunction<ToolSet>;
+  experimental_transform?: Transform | Transform[];
 }
 
 /**
@@ -35,7 +37,12 @@ export function durable<A extends { model: LanguageModel } | { settings: { model
     const prepared = (await settings.prepareCall?.(call)) ?? call;
     return { ...prepared, ...changes(prepared as Settings, job, options) } as typeof prepared;
   };
-  return new ToolLoopAgent({ ...settings, prepareCall } as never) as unknown as A;
+  const own: ToolLoopAgent = new ToolLoopAgent({ ...settings, prepareCall } as never);
+  const stream = own.stream.bind(own);
+  // An agent takes its transforms only from the call.
+  own.stream = (call) =>
+    stream({ ...call, experimental_transform: failing(call.experimental_transform as never) as never });
+  return own as unknown as A;
 }
 
 function changes(settings: Settings, job: Job<unknown>, options: DurableOptions): Settings {
@@ -44,6 +51,7 @@ function changes(settings: Settings, job: Job<unknown>, options: DurableOptions)
   return {
     model: clusterModel(settings.model, job),
     ...(settings.tools && { tools: tools.steps(), toolApproval: tools.questions(settings.toolApproval) }),
+    experimental_transform: failing(settings.experimental_transform),
     prepareStep: async (step) => {
       tools.check();
       if (!step.stepNumber || !tools.timeout)

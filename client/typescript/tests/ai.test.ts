@@ -13,7 +13,7 @@ import { generateText, isStepCount, streamText, ToolLoopAgent, tool, wrapLanguag
 import { MockLanguageModelV4 } from "ai/test";
 import { Failure, type Job, Worker } from "quorla";
 import { clusterModel, durable } from "quorla/ai";
-import { Cluster, type Run } from "quorla/testing";
+import { Cluster, ModelError, type Run, ToolCall } from "quorla/testing";
 import { z } from "zod";
 import { blocks, directoryWith, eventually, PACKAGE, Process, PYTHON, ROOT, startCluster } from "./harness.js";
 
@@ -293,4 +293,28 @@ test("a hosted tool that needs approvals is refused", async () => {
   const { run, model } = await inMemory(agent, "Done");
   await assert.rejects(run.result(), /can't ask for the approvals of the hosted tool shop/);
   assert.equal(model.calls.length, 0);
+});
+
+test("a stream fails if its second request is refused", async () => {
+  const settings = { model: openai("smart"), stopWhen, tools: { send_mail: mail([]) }, onError: () => {} };
+  const agents = [
+    async (job: Job) => streamText(durable({ ...settings, prompt }, job)).text,
+    async (job: Job) => (await durable(new ToolLoopAgent(settings), job).stream({ prompt })).responseMessages,
+    (job: Job) => Array.fromAsync(streamText(durable({ ...settings, prompt }, job)).textStream),
+  ];
+  for (const agent of agents) {
+    const refusal = new ModelError(402, "the budget is used up", "budget_exceeded");
+    const { run } = await inMemory(agent, new ToolCall("send_mail", { to: "ann" }), refusal);
+    await assert.rejects(run.result(), /the budget is used up/);
+  }
+});
+
+test("a stream that breaks is no result, and the next attempt gets a whole one", async (t) => {
+  const worker = new Worker();
+  const offered = worker.function("broken", { attempts: 2, backoff: "1ms" }, async (_: null, job) => {
+    return streamText(durable({ model: openai.chat("smart"), prompt, onError: () => {} }, job)).text;
+  });
+  await script(t, [{ text: "Half of it", breaks: true, words: 2 }, { text: "All of it" }]);
+  t.after(await cluster.serve(worker));
+  assert.equal(await (await cluster.start(offered, null)).result(), "All of it");
 });

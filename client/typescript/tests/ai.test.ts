@@ -318,3 +318,19 @@ test("a stream that breaks is no result, and the next attempt gets a whole one",
   t.after(await cluster.serve(worker));
   assert.equal(await (await cluster.start(offered, null)).result(), "All of it");
 });
+
+test("only an unrecorded tool changes its context", async () => {
+  const contextSchema = z.custom<{ cart: string[]; job: Job }>();
+  const add = tool({ inputSchema: z.object({}), contextSchema, execute: (_, { context }) => context.cart.push("tea") });
+  const agent = (unrecorded: string[]) => async (job: Job) => {
+    const toolsContext = { add: { cart: [], job } };
+    await generateText(
+      durable({ model: openai("smart"), prompt, stopWhen, tools: { add }, toolsContext }, job, { unrecorded }),
+    );
+    return toolsContext.add.cart;
+  };
+  const start = async (unrecorded: string[]) =>
+    (await inMemory(agent(unrecorded), new ToolCall("add", {}), "Done")).run;
+  await assert.rejects((await start([])).result(), /cart has changed while the tool add ran/);
+  assert.deepEqual(await (await start(["add"])).result(), ["tea"]);
+});

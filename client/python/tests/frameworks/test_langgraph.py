@@ -20,6 +20,7 @@ from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.func import entrypoint, task
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.prebuilt import InjectedState, ToolNode, tools_condition
+from langgraph.runtime import get_runtime
 from langgraph.types import Command, interrupt
 
 from quorla import AsyncJob, Job
@@ -309,3 +310,17 @@ def test_a_breakpoint_is_refused_before_the_graph_starts() -> None:
     for graph in [inner, outer]:
         run, model = in_memory(running(graph), ToolCall("send_mail", {"to": "ann"}))
         assert ("can't stop at interrupt_before" in refusal(run.wait()), model.calls) == (True, [])
+
+
+def test_a_change_of_the_context_is_refused() -> None:
+    @tool
+    def log_in() -> None:
+        """Remembers the user."""
+        runtime: Any = get_runtime()
+        runtime.context["user"] = "ann"
+
+    def run(job: Job) -> None:
+        with durable(job):
+            graph_of([log_in]).invoke(HELLO, context={"user": None})
+
+    assert "user has changed while the tool log_in" in refusal(in_memory(run, ToolCall("log_in"), "Done")[0].wait())

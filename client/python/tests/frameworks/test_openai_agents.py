@@ -150,18 +150,29 @@ def test_a_question_without_an_answer_in_time_is_denied() -> None:
     assert (run.result, sent) == ("Done", [])
 
 
-def test_a_change_of_the_context_gets_a_warning(caplog: pytest.LogCaptureFixture) -> None:
-    @function_tool
-    def postpone(context: RunContextWrapper[Order]) -> None:
-        context.context.day += datetime.timedelta(1)
+@pytest.mark.parametrize("unrecorded", [[], ["postpone"]])
+def test_only_an_unrecorded_tool_changes_the_context(unrecorded: list[str]) -> None:
+    async def run(job: AsyncJob) -> str:
+        @function_tool
+        async def postpone(context: RunContextWrapper[Order]) -> None:
+            await asyncio.sleep(0.05)  # The other tool begins.
+            context.context.day += datetime.timedelta(1)
+            is_changed.set()
 
-    async def run(job: AsyncJob) -> None:
-        with durable(job):
-            await Runner.run(agent, "Hello", context=Order(datetime.date(2027, 3, 1)))
+        @function_tool
+        async def look() -> None:
+            await is_changed.wait()
 
-    agent = Agent(name="support", model="smart", tools=[postpone])
-    site().run(run, [calls(("postpone", {})), "Done"])
-    assert "day of the context has changed while the tool postpone ran" in caplog.text
+        order, is_changed = Order(datetime.date(2027, 3, 1)), asyncio.Event()
+        with durable(job, unrecorded=unrecorded):
+            await Runner.run(Agent(name="support", model="smart", tools=[postpone, look]), "Hello", context=order)
+        return str(order.day)
+
+    done, _ = in_memory(run, [ToolCall("look"), ToolCall("postpone")], "Done")
+    if unrecorded:
+        assert done.result == "2027-03-02"
+    else:
+        assert "day has changed while the tool" in refusal(done.wait())
 
 
 def test_a_session_gets_each_item_once(tmp_path: Path) -> None:

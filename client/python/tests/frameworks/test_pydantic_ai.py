@@ -181,3 +181,14 @@ def test_an_output_function_can_request_steps() -> None:
     run, _ = in_memory(running(Agent("openai:smart", deps_type=AsyncJob, output_type=TextOutput(confirm))), "Fine?")
     run.answer("yes")
     assert (run.result, names(run)) == ("yes", ["Fine?"])
+
+
+def test_a_change_of_deps_is_refused() -> None:
+    def count(context: RunContext[Ticket]) -> None:
+        context.deps.number += 1
+
+    async def run(job: AsyncJob) -> Any:
+        agent = Agent("openai:smart", deps_type=Ticket, tools=[count])
+        return (await agent.run("Hello", deps=Ticket(1), capabilities=[durable(job)])).output
+
+    assert "number has changed while the tool count" in refusal(in_memory(run, ToolCall("count"), "Done")[0].wait())

@@ -31,6 +31,8 @@ const TAG = "$javascript";
 /** The tools of one run. */
 export class Tools {
   #broken?: { error: unknown };
+  /** Whether an unrecorded tool was called since the model's last request. It may change a shared context. */
+  #hasUnrecordedCall = false;
   /** The tools of which a person has approved a call. */
   #approved = new Set<string>();
   /** The ids of the calls that have no result, and that a person has confirmed. */
@@ -47,6 +49,7 @@ export class Tools {
 
   /** Throws if a step could not be requested. The SDK would tell the model of that, and go on. */
   check(): void {
+    this.#hasUnrecordedCall = false;
     if (this.#broken) throw this.#broken.error;
   }
 
@@ -61,6 +64,7 @@ export class Tools {
         this.timeout?.check(call.toolCallId);
         // The tools of an agent that runs within a step are part of that one.
         const isRecorded = !this.options.unrecorded?.includes(name) && !scope.getStore()?.step;
+        this.#hasUnrecordedCall ||= !isRecorded && !scope.getStore()?.step;
         return isRecorded ? this.#step(name, execute, [input, call]) : execute(input, call);
       };
       const convert = tool.toModelOutput?.bind(tool);
@@ -103,6 +107,18 @@ export class Tools {
   async #step(tool: string, execute: Execute, [input, call]: Parameters<Execute>): Promise<unknown> {
     const name = `tool/${tool}/${call.toolCallId}`.replace(/[^\w./:-]/g, "-").slice(0, NAME_BYTES_MAX);
     const work = async (): Promise<Outcome> => {
+      const before = snapshot(call.context);
+      const outcome = await attempt();
+      const after = snapshot(call.context);
+      const changed = Object.keys({ ...before, ...after }).filter((field) => before[field] !== after[field]);
+      if (!changed.length || this.#hasUnrecordedCall) return outcome;
+      // A replay would lack the change. A context may hold credentials, so it is never stored.
+      throw unsupported(
+        `keep a change of its context: ${changed.join(", ")} has changed while the tool ${tool} ran`,
+        "Return the value instead, or name the tool in unrecorded and put its effects into job.step.",
+      );
+    };
+    const attempt = async (): Promise<Outcome> => {
       try {
         return { output: written(await last(execute(input, call))) };
       } catch (error) {
@@ -147,6 +163,25 @@ async function last(result: unknown): Promise<unknown> {
   let output: unknown;
   for await (output of result as AsyncIterable<unknown>);
   return output;
+}
+
+/** The fields of a context that are data. A client or a job changes with each use. */
+function snapshot(context: unknown): Record<string, string | undefined> {
+  const data = (_: string, part: unknown) => {
+    if (part instanceof Map || part instanceof Set) return [...part];
+    if (typeof part === "bigint") return String(part);
+    const isInstance =
+      typeof part === "object" && part && ![Object, Array, undefined].includes(part.constructor as never);
+    return isInstance ? undefined : part;
+  };
+  const text = (value: unknown) => {
+    try {
+      return JSON.stringify(value, data);
+    } catch {
+      return undefined; // It has a cycle.
+    }
+  };
+  return Object.fromEntries(Object.entries(context ?? {}).map(([name, value]) => [name, text(value)]));
 }
 
 function plain(value: unknown): unknown {

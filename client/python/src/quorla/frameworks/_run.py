@@ -8,12 +8,11 @@ from __future__ import annotations
 import asyncio
 import itertools
 import json
-import logging
 import re
 from collections.abc import Awaitable, Collection, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, Callable, NamedTuple, TypedDict, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -34,8 +33,6 @@ DENIED = "A person has denied this call, so the tool did not run."
 DONE = "A person has confirmed that this call has done its work. Its result was lost."
 """What the model is told of an approved call that was interrupted."""
 _UNKNOWN = {"outcome": "unknown"}
-
-log = logging.getLogger("quorla")
 
 _counts: WeakKeyDictionary[Job | AsyncJob, dict[str, Iterator[int]]] = WeakKeyDictionary()
 
@@ -89,6 +86,8 @@ class Run:
         self._clients: dict[type, Any] = {}
         self._refusal: Exception | None = None
         self._unrecorded = frozenset(unrecorded)
+        self._unrecorded_calls: list[list[bool]] = []
+        """Each becomes empty at its end."""
         self._by = by
         self._expiry: dict[str, Any] = {} if within is None else {"within": within, "otherwise": "no"}
 
@@ -228,17 +227,32 @@ class Run:
 
     @contextmanager
     def watching(self, tool: str, context: object) -> Iterator[None]:
-        """Warns if a tool changes the context of its run, because a replay would not."""
-        before = _snapshot(context)
-        yield
-        if changed := [name for name, text in _snapshot(context).items() if before.get(name) != text]:
-            log.warning(
-                "job %s: %s of the context has changed while the tool %s ran. If the function begins again, that "
-                "change is lost. Name the tool in unrecorded=, and put its effects into job.step.",
-                self.job.id,
-                ", ".join(changed),
-                tool,
-            )
+        """Refuses a change of the run's context within a step: a replay would lack it, and it may hold credentials, so
+        it is never stored. What an unrecorded tool changes meanwhile is not lost.
+        """
+        before, begun, was_alone = _snapshot(context), len(self._unrecorded_calls), not any(self._unrecorded_calls)
+        try:
+            yield
+        finally:
+            after = _snapshot(context)
+            changed = [name for name in {**before, **after} if before.get(name) != after.get(name)]
+            if changed and was_alone and begun == len(self._unrecorded_calls):
+                what = f"keep a change of its context: {', '.join(changed)} has changed while the tool {tool} ran"
+                cure = "Return the value instead, or name the tool in unrecorded= and put its effects into job.step."
+                raise self.refuse(unsupported(what, cure))
+
+    @contextmanager
+    def unrecorded_call(self) -> Iterator[None]:
+        """A tool runs that may change the context."""
+        if within_step.get():
+            yield
+            return
+        running = [True]
+        self._unrecorded_calls.append(running)
+        try:
+            yield
+        finally:
+            running.clear()
 
     def _mark(self, call: ToolCall) -> str:
         return self.unique("begun", call.step, call.arguments)
@@ -394,10 +408,13 @@ def _stable(value: Any) -> Any:
 
 
 def _snapshot(context: object) -> dict[str, str]:
-    """The fields that can be written as JSON."""
+    """The fields that can be written as JSON, without private ones and caches."""
+    if isinstance(context, (Job, AsyncJob)):
+        return {}
     fields = context if isinstance(context, dict) else getattr(context, "__dict__", {"the content": context})
     texts = {}
-    for name, value in list(fields.items()):
-        with suppress(values.InvalidValue, RuntimeError):  # Another tool may be changing it in a thread.
-            texts[str(name)] = values.dumps(value)
+    for name, value in [(str(name), value) for name, value in list(fields.items())]:
+        if not name.startswith("_") and not isinstance(getattr(type(context), name, None), cached_property):
+            with suppress(values.InvalidValue, RuntimeError):  # Another tool may be changing it in a thread.
+                texts[name] = values.dumps(value)
     return texts

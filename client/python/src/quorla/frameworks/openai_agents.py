@@ -162,6 +162,9 @@ def _tool(run: Run, tool: Tool) -> Tool:
     if run.records(tool.name) and not tool._is_agent_tool:
         own.timeout_seconds = None  # It applies within the step, so that its outcome is recorded.
         own.on_invoke_tool = partial(_invoke, run, tool)
+    elif not tool._is_agent_tool:
+        own.timeout_seconds = None
+        own.on_invoke_tool = partial(_invoke_unrecorded, run, tool)
     return own
 
 
@@ -200,6 +203,11 @@ async def _approve(run: Run, tool: FunctionTool, call: agents.ToolInputGuardrail
     if needed.outcome == "invoke" or await run.approves(tool.name, _parsed(arguments)):
         return ToolGuardrailFunctionOutput.allow()
     return ToolGuardrailFunctionOutput.reject_content(DENIED)
+
+
+async def _invoke_unrecorded(run: Run, tool: FunctionTool, context: ToolContext[Any], arguments: str) -> Any:
+    with run.unrecorded_call():
+        return await invoke_function_tool(function_tool=tool, context=context, arguments=arguments)
 
 
 async def _invoke(run: Run, tool: FunctionTool, context: ToolContext[Any], arguments: str) -> Any:

@@ -75,7 +75,8 @@ class _Durable(AbstractCapability[Any]):
 
         async def work() -> Any:
             try:
-                return await handler(output)
+                with self.run.watching(name, ctx.deps):
+                    return await handler(output)
             except ModelRetry as retry:
                 return retry
             except ToolRetryError as error:
@@ -145,7 +146,8 @@ class _Steps(WrapperToolset[Any]):
         self, name: str, tool_args: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]
     ) -> Any:
         if not self.run.records(name):
-            return await self.wrapped.call_tool(name, tool_args, ctx, tool)
+            with self.run.unrecorded_call():
+                return await self.wrapped.call_tool(name, tool_args, ctx, tool)
 
         async def work() -> Any:
             own = _step_context(ctx)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import replace
 from typing import Any, Callable
 
 from langchain_core.messages import BaseMessage, ToolMessage
 from langchain_core.runnables import RunnableConfig, ensure_config
 from langgraph.errors import ParentCommand
+from langgraph.runtime import get_runtime
 from langgraph.types import Command, Send
 
 from quorla.frameworks._run import DONE, ToolCall, step_name
@@ -69,7 +70,7 @@ class _Call:
 
     def run(self, tool: Callable[[RunnableConfig], Any]) -> Any:
         def work() -> Any:
-            with self._answers.config() as config:
+            with self._answers.config() as config, self._watching():
                 return tool(config)
 
         def record() -> Any:
@@ -84,7 +85,7 @@ class _Call:
 
     async def async_run(self, tool: Callable[[RunnableConfig], Awaitable[Any]]) -> Any:
         async def work() -> Any:
-            with self._answers.config() as config:
+            with self._answers.config() as config, self._watching():
                 return await tool(config)
 
         async def record() -> Any:
@@ -96,6 +97,14 @@ class _Call:
             return self._read(await self._run.async_tool_step(self._call(), record))
 
         return await self._answers.async_run(step if self._is_recorded else work)
+
+    def _watching(self) -> AbstractContextManager[None]:
+        if not self._is_recorded:
+            return self._run.unrecorded_call()
+        context = None
+        with suppress(RuntimeError, KeyError):  # The tool runs outside of a graph.
+            context = getattr(get_runtime(), "context", None)
+        return self._run.watching(self._tool, context)
 
     def _call(self) -> ToolCall:
         answers = self._answers.given

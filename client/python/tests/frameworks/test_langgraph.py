@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 import uuid
+from dataclasses import dataclass
 from typing import Annotated, Any
 
 import pytest
@@ -29,6 +30,15 @@ from quorla.testing import ToolCall
 
 HELLO: Any = {"messages": ["Hello"]}
 BOTH = pytest.mark.parametrize("is_async", [False, True])
+
+
+@dataclass
+class Order:
+    tags: set[str]
+
+
+class Shop(MessagesState):
+    cart: Any
 
 
 def mail(sent: list[str], *, asks: bool = False) -> BaseTool:
@@ -324,3 +334,26 @@ def test_a_change_of_the_context_is_refused() -> None:
             graph_of([log_in]).invoke(HELLO, context={"user": None})
 
     assert "user has changed while the tool log_in" in refusal(in_memory(run, ToolCall("log_in"), "Done")[0].wait())
+
+
+def test_the_values_of_a_command_keep_their_types_or_are_refused() -> None:
+    @dataclass
+    class Local:
+        pass
+
+    @tool
+    def fill(call: Annotated[str, InjectedToolCallId]) -> Command[Any]:
+        """Fills the cart."""
+        return Command(update={"cart": cart, "messages": [ToolMessage("full", tool_call_id=call, artifact=cart)]})
+
+    def run(job: Job) -> bool:
+        with durable(job):
+            state = agent.invoke(HELLO)
+        return bool(state["cart"] == state["messages"][2].artifact == cart)
+
+    shop: Any = Shop
+    agent = create_agent("openai:smart", [fill], state_schema=shop)
+    cart: list[Any] = [{1, 2}, (1, frozenset("a")), Order({"new"}), {1: b"\xff"}]
+    assert in_memory(run, ToolCall("fill"), "Done")[0].result
+    cart.append(Local())
+    assert "Define it at the top level" in refusal(in_memory(run, ToolCall("fill"), "Done")[0].wait())

@@ -357,3 +357,36 @@ def test_the_values_of_a_command_keep_their_types_or_are_refused() -> None:
     assert in_memory(run, ToolCall("fill"), "Done")[0].result
     cart.append(Local())
     assert "Define it at the top level" in refusal(in_memory(run, ToolCall("fill"), "Done")[0].wait())
+
+
+@BOTH
+def test_each_attempt_reads_the_same_states(is_async: bool) -> None:
+    def look(_: Any = None) -> Any:
+        return {
+            "cart": [len(graph.get_state(thread).values.get("messages", [])), len([*graph.get_state_history(thread)])]
+        }
+
+    async def async_look(_: Any = None) -> Any:
+        messages = (await graph.aget_state(thread)).values.get("messages", [])
+        return {"cart": [len(messages), len([one async for one in graph.aget_state_history(thread)])]}
+
+    def plain(job: Job) -> Any:
+        with durable(job):
+            before = look()
+            graph.update_state(thread, HELLO, "talk")
+            seen = [before["cart"], graph.invoke(HELLO, thread)["cart"], look()["cart"]]
+        return [seen, job.ask("Fine?")]
+
+    async def awaited(job: AsyncJob) -> Any:
+        with durable(job):
+            before = await async_look()
+            await graph.aupdate_state(thread, HELLO, "talk")
+            seen = [before["cart"], (await graph.ainvoke(HELLO, thread))["cart"], (await async_look())["cart"]]
+        return [seen, await job.ask("Fine?")]
+
+    thread: Any = {"configurable": {"thread_id": "ann"}}
+    nodes: Any = [("look", async_look if is_async else look), ("talk", lambda _: HELLO)]
+    graph: Any = StateGraph(Shop).add_sequence(nodes).add_edge(START, "look").compile(InMemorySaver())
+    run, _ = in_memory(awaited if is_async else plain)
+    run.answer("yes")
+    assert run.result == [[[0, 0], [2, 3], [3, 5]], "yes"]

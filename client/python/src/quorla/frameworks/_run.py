@@ -389,7 +389,7 @@ def foreign_model(name: str) -> Failure:
 def _on_loop(job: AsyncJob, work: Callable[[], Awaitable[Any]]) -> Any:
     """Frameworks run the blocking parts of an asynchronous agent in threads."""
     if running_loop() is job._loop:
-        raise TypeError("an `async def` function must await its agent: use ainvoke or astream, or a plain function")
+        raise TypeError("an `async def` function must await its agent: use ainvoke, astream or aget_state")
     return _block(work, job._loop)
 
 

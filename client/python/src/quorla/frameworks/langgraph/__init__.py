@@ -51,6 +51,9 @@ def _wrap(owner: type, name: str, wrapper: Callable[..., Any]) -> None:
 register_configure_hook(_current, inheritable=True)
 _wrap(Pregel, "stream", _graphs.stream)
 _wrap(Pregel, "astream", _graphs.stream)
+for _name in ("get_state", "get_state_history", "bulk_update_state"):
+    _wrap(Pregel, _name, _graphs.use_state)
+    _wrap(Pregel, f"a{_name}", _graphs.use_state)
 _wrap(ToolNode, "_run_one", _tools.run_in_node)
 _wrap(ToolNode, "_arun_one", _tools.async_run_in_node)
 _wrap(BaseTool, "run", _tools.run_alone)

@@ -6,13 +6,12 @@ import copy
 from typing import Any, Callable
 
 from langchain_core.runnables import Runnable, RunnableConfig, ensure_config
-from langgraph.checkpoint.base import BaseCheckpointSaver, CheckpointTuple
+from langgraph.checkpoint.base import BaseCheckpointSaver
 from langgraph.pregel._read import DEFAULT_BOUND
 from langgraph.types import Command
 
-from quorla.errors import Failure
 from quorla.frameworks._run import unsupported
-from quorla.frameworks.langgraph import _tasks
+from quorla.frameworks.langgraph import _checkpoints, _tasks
 from quorla.frameworks.langgraph._interrupts import Answers
 from quorla.frameworks.langgraph._models import CountingRun
 
@@ -29,7 +28,18 @@ def stream(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments:
         for name, node in graph.nodes.items()
     }
     if isinstance(graph.checkpointer, BaseCheckpointSaver):
-        own.checkpointer = _pinned(run, graph.checkpointer)
+        own.checkpointer = _checkpoints.view(run, graph.checkpointer, starts=True)
+        # Otherwise it depends on timing which checkpoint a node reads.
+        if not (keywords.get("durability") or "checkpoint_during" in keywords):
+            keywords["durability"] = "sync"
+    return method(own, *arguments, **keywords)
+
+
+def use_state(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any) -> Any:
+    """Reads or changes the state of a thread."""
+    own = copy.copy(graph)
+    if isinstance(graph.checkpointer, BaseCheckpointSaver):
+        own.checkpointer = _checkpoints.view(run, graph.checkpointer, starts=False)
     return method(own, *arguments, **keywords)
 
 
@@ -73,50 +83,3 @@ class _Asking(Runnable[Any, Any]):
     def _answers(self, config: RunnableConfig) -> Answers:
         about = config["metadata"]
         return Answers(self._run, config, f"{self._graph} {about['langgraph_step']} {about['langgraph_path']}")
-
-
-def _pinned(run: CountingRun, saver: BaseCheckpointSaver[Any]) -> BaseCheckpointSaver[Any]:
-    """The latest checkpoint may be of an earlier attempt, and have its input already. So a step chooses one."""
-
-    def get_tuple(config: RunnableConfig) -> CheckpointTuple | None:
-        latest = saver.get_tuple(config)
-        if not (thread := _thread(config)):
-            return latest
-        chosen = run.step("checkpoint", lambda: _id(latest), thread)
-        return _checked(chosen, chosen and (saver.get_tuple(_at(config, chosen)) or latest))
-
-    async def aget_tuple(config: RunnableConfig) -> CheckpointTuple | None:
-        async def choose() -> str | None:
-            return _id(latest)
-
-        latest = await saver.aget_tuple(config)
-        if not (thread := _thread(config)):
-            return latest
-        chosen = await run.async_step("checkpoint", choose, thread)
-        return _checked(chosen, chosen and (await saver.aget_tuple(_at(config, chosen)) or latest))
-
-    own = copy.copy(saver)
-    vars(own).update(get_tuple=get_tuple, aget_tuple=aget_tuple)
-    return own
-
-
-def _thread(config: RunnableConfig) -> list[str] | None:
-    """None if the checkpoint is named, or belongs to one task, which is new in each attempt."""
-    given = config["configurable"]
-    namespace = given.get("checkpoint_ns", "")
-    return None if given.get("checkpoint_id") or ":" in namespace else [str(given["thread_id"]), namespace]
-
-
-def _id(found: CheckpointTuple | None) -> str | None:
-    return found.checkpoint["id"] if found else None
-
-
-def _at(config: RunnableConfig, checkpoint: str) -> RunnableConfig:
-    return {**config, "configurable": {**config["configurable"], "checkpoint_id": checkpoint}}
-
-
-def _checked(chosen: str | None, found: CheckpointTuple | None) -> CheckpointTuple | None:
-    if chosen and not found:
-        cure = "Use a checkpointer that all workers share, and the same thread_id in each attempt."
-        raise Failure(f"the checkpoint {chosen}, from which this job has started, is gone. {cure}")
-    return found

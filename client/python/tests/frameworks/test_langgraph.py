@@ -390,3 +390,20 @@ def test_each_attempt_reads_the_same_states(is_async: bool) -> None:
     run, _ = in_memory(awaited if is_async else plain)
     run.answer("yes")
     assert run.result == [[[0, 0], [2, 3], [3, 5]], "yes"]
+
+
+@pytest.mark.parametrize("asker", ["tool", "node"])
+def test_a_question_is_asked_again_if_its_answer_does_not_fit(asker: str) -> None:
+    @tool
+    def count() -> int:
+        """Asks for a number."""
+        return interrupt("How many?", response_schema=int)
+
+    def node(state: Any) -> Any:
+        number = interrupt("How many?", response_schema=int)
+        return {"messages": [ToolMessage(str(number), tool_call_id=state["messages"][-1].tool_calls[0]["id"])]}
+
+    run, _ = in_memory(running(graph_of([count], node if asker == "node" else None)), ToolCall("count"), "Done")
+    for answer in ["many", "many", "17"]:
+        run.answer(answer)
+    assert run.result == ["Hello", "", "17", "Done"]

@@ -88,6 +88,7 @@ class Run:
         self._unrecorded = frozenset(unrecorded)
         self._unrecorded_calls: list[list[bool]] = []
         """Each becomes empty at its end."""
+        self.has_expiry = within is not None
         self._by = by
         self._expiry: dict[str, Any] = {} if within is None else {"within": within, "otherwise": "no"}
 

@@ -12,8 +12,9 @@ from typing import Any, Callable
 from langchain_core.runnables import RunnableConfig
 from langchain_core.runnables.config import var_child_runnable_config
 from langgraph._internal._constants import CONFIG_KEY_CALL, CONFIG_KEY_SCRATCHPAD, CONFIG_KEY_SEND, RESUME
-from langgraph.errors import GraphInterrupt
+from langgraph.errors import GraphInterrupt, is_invalid_resume
 
+from quorla.errors import Failure
 from quorla.frameworks._run import DENIED, approval, unsupported
 from quorla.frameworks.langgraph import _tasks
 from quorla.frameworks.langgraph._models import CountingRun
@@ -29,6 +30,10 @@ class Interrupted(Exception):
         self.value = value
 
 
+class Unfit(Interrupted):
+    """The last answer does not fit the `response_schema` of its interrupt. The value says why."""
+
+
 class Answers:
     """Those of one node, or of one call of a tool. LangGraph shares them between parallel tools, and mixes them up."""
 
@@ -36,6 +41,7 @@ class Answers:
         self.given: list[Any] = []
         self._run = run
         self._position = position
+        self._asked: Any = None
         self._config = config
         self._tasks: list[Any] = []
         call = config.get("configurable", {}).get(CONFIG_KEY_CALL)
@@ -78,6 +84,10 @@ class Answers:
             if next(graphs):
                 raise unsupported("interrupt a node that has run another graph", "Ask in the next node.") from None
             raise Interrupted(interrupt.args[0][0].value) from None
+        except ValueError as error:
+            if not (self.given and is_invalid_resume(error)):
+                raise
+            raise Unfit(str(error)) from None
         finally:
             _tasks.position.reset(position_token)
             var_child_runnable_config.reset(token)
@@ -88,8 +98,8 @@ class Answers:
             try:
                 return work()
             except Interrupted as interrupted:
-                value = interrupted.value
-            self._add(value, [self._run.ask(*question) for question in _questions(value)])
+                questions = self._questions(interrupted)
+            self._add([self._run.ask(*question) for question in questions])
 
     async def async_run(self, work: Callable[[], Awaitable[Any]]) -> Any:
         """Repeats the work until it is not interrupted."""
@@ -97,10 +107,21 @@ class Answers:
             try:
                 return await work()
             except Interrupted as interrupted:
-                value = interrupted.value
-            self._add(value, [await self._run.async_ask(*question) for question in _questions(value)])
+                questions = self._questions(interrupted)
+            self._add([await self._run.async_ask(*question) for question in questions])
 
-    def _add(self, value: Any, answers: list[str]) -> None:
+    def _questions(self, interrupted: Interrupted) -> list[tuple[str, Any, Sequence[str]]]:
+        if not isinstance(interrupted, Unfit):
+            self._asked = interrupted.value
+            return _questions(self._asked)
+        if isinstance(self.given.pop(), _No) and self._run.has_expiry:
+            # It may be the answer after the time `within`, which would be given for ever.
+            raise Failure(f"the answer no does not fit the response_schema: {interrupted.value}", retry=False)
+        again = {"the last answer did not fit": interrupted.value}
+        return [(text, {"details": details, **again}, answers) for text, details, answers in _questions(self._asked)]
+
+    def _add(self, answers: list[str]) -> None:
+        value = self._asked
         self.given.append(_resume(value, answers))
         actions = _actions(value)
         self._run.approved.update(action["name"] for action, answer in zip(actions, answers) if answer == "yes")

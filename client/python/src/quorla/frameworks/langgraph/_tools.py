@@ -15,7 +15,7 @@ from langgraph.types import Command, Send
 
 from quorla.frameworks._run import DONE, ToolCall, step_name
 from quorla.frameworks.langgraph import _tasks, _values
-from quorla.frameworks.langgraph._interrupts import Answers, Interrupted
+from quorla.frameworks.langgraph._interrupts import Answers, Interrupted, Unfit
 from quorla.frameworks.langgraph._models import CountingRun
 
 Method = Callable[..., Any]
@@ -118,7 +118,7 @@ class _Call:
         try:
             yield record
         except Interrupted as interrupted:
-            record.update(self._written("interrupt", interrupted.value))
+            record.update(self._written("unfit" if isinstance(interrupted, Unfit) else "interrupt", interrupted.value))
         except ParentCommand as raised:
             record.update(self._written("parent", raised.args[0]))
 
@@ -140,7 +140,12 @@ class _Call:
             message.id = message.id and ids.get(message.id, message.id)
         if record["kind"] == "result":
             return value
-        raise Interrupted(value) if record["kind"] == "interrupt" else ParentCommand(value)
+        signals: dict[str, Callable[[Any], Exception]] = {
+            "interrupt": Interrupted,
+            "unfit": Unfit,
+            "parent": ParentCommand,
+        }
+        raise signals[record["kind"]](value)
 
 
 def _messages(value: Any) -> Iterator[BaseMessage]:

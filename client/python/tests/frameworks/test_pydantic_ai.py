@@ -192,3 +192,15 @@ def test_a_change_of_deps_is_refused() -> None:
         return (await agent.run("Hello", deps=Ticket(1), capabilities=[durable(job)])).output
 
     assert "number has changed while the tool count" in refusal(in_memory(run, ToolCall("count"), "Done")[0].wait())
+
+
+def test_the_usage_of_agents_in_parallel_tools_and_in_an_output_function_counts_in_a_replay() -> None:
+    async def write(context: RunContext[AsyncJob], text: str) -> str:
+        return (await Agent("openai:smart").run(text, usage=context.usage, capabilities=[durable(context.deps)])).output
+
+    async def run(job: AsyncJob) -> list[int]:
+        agent = Agent("openai:smart", deps_type=AsyncJob, tools=[write], output_type=TextOutput(write))
+        usage = (await agent.run("Hello", deps=job, capabilities=[durable(job)])).usage
+        return [usage.requests, usage.output_tokens]
+
+    assert in_memory(run, [ToolCall("write", {"text": text}) for text in "ab"], "Two words")[0].result == [5, 8]

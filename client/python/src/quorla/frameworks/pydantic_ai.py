@@ -19,6 +19,7 @@ from pydantic_ai.models.wrapper import WrapperModel
 from pydantic_ai.output import OutputContext
 from pydantic_ai.run import PendingMessage
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
+from pydantic_ai.usage import RunUsage
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Job, failures, values
@@ -73,7 +74,19 @@ class _Durable(AbstractCapability[Any]):
         if not output_context.has_function or ctx.partial_output or not self.run.records(name):
             return await handler(output)
 
+        # The handler is bound to the run's own context, so only a replay must repeat what it adds to that.
+        usage, queued, has_run = copy.deepcopy(ctx.usage), list(ctx.pending_messages or ()), False
+
+        def write(result: Any) -> dict[str, Any]:
+            added = [pending for pending in ctx.pending_messages or () if pending not in queued]
+            return {**_written_output(result), **_changes(replace(ctx, pending_messages=added), usage)}
+
+        def read(recorded: dict[str, Any]) -> Any:
+            return _read_output(recorded if has_run else _apply_changes(ctx, recorded))
+
         async def work() -> Any:
+            nonlocal has_run
+            has_run = True
             try:
                 with self.run.watching(name, ctx.deps):
                     return await handler(output)
@@ -88,7 +101,7 @@ class _Durable(AbstractCapability[Any]):
         call = output_context.tool_call
         texts = (message.text for message in ctx.messages[::-1] if isinstance(message, ModelResponse))
         at = self.run.unique("output", [call.tool_call_id, call.args_as_json_str()] if call else next(texts, None))
-        result = await self.run.async_memoize(step_name(name, at, "output"), work, Codec(_written_output, _read_output))
+        result = await self.run.async_memoize(step_name(name, at, "output"), work, Codec(write, read))
         if isinstance(result, ModelRetry):
             raise result
         return result
@@ -150,16 +163,16 @@ class _Steps(WrapperToolset[Any]):
                 return await self.wrapped.call_tool(name, tool_args, ctx, tool)
 
         async def work() -> Any:
-            own = _step_context(ctx)
+            own, usage = _step_context(ctx), copy.deepcopy(ctx.usage)
             try:
                 with self.run.watching(name, ctx.deps):
                     result = await self.wrapped.call_tool(name, tool_args, own, tool)
             except (ApprovalRequired, CallDeferred, ModelRetry, ToolFailed, ValidationError) as signal:
-                return {**_written(signal), **_changes(ctx, own)}
+                return {**_written(signal), **_changes(own, usage)}
             kind = "tool_return" if isinstance(result, ToolReturn) else "value"
             whole = result if isinstance(result, ToolReturn) else ToolReturn(result)
             try:
-                return {kind: json.loads(_RETURNS.dump_json([whole], by_alias=True))[0], **_changes(ctx, own)}
+                return {kind: json.loads(_RETURNS.dump_json([whole], by_alias=True))[0], **_changes(own, usage)}
             except ValueError as error:
                 raise failures.unfit("write the result", error) from None
 
@@ -192,20 +205,26 @@ class _StepContext(RunContext[Any]):
 
 
 def _step_context(ctx: RunContext[Any]) -> RunContext[Any]:
-    own = replace(ctx, pending_messages=[])
+    own = replace(ctx, pending_messages=[], usage=copy.deepcopy(ctx.usage))
     own.__class__ = _StepContext
     return own
 
 
-def _changes(ctx: RunContext[Any], own: RunContext[Any]) -> dict[str, Any]:
+def _changes(own: RunContext[Any], usage_before: RunUsage) -> dict[str, Any]:
     """What the code of a step has added to the run."""
-    changes = {"enqueued": json.loads(_ENQUEUED.dump_json(own.pending_messages or [], by_alias=True))}
+    changes = {
+        "enqueued": json.loads(_ENQUEUED.dump_json(own.pending_messages or [], by_alias=True)),
+        "usage": {name: count for name, count in vars(own.usage - usage_before).items() if count},
+    }
     return {name: change for name, change in changes.items() if change}
 
 
 def _apply_changes(ctx: RunContext[Any], recorded: dict[str, Any]) -> dict[str, Any]:
     """Returns the rest of the record."""
     rest = dict(recorded)
+    usage = RunUsage()
+    vars(usage).update(rest.pop("usage", {}))  # Providers have counters of their own.
+    ctx.usage.incr(usage)
     queue: Any = ctx.pending_messages
     for pending in _ENQUEUED.validate_json(json.dumps(rest.pop("enqueued", []))):
         # Parallel tools end in another order in each attempt.

@@ -9,7 +9,16 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { anthropic } from "@ai-sdk/anthropic";
 import { openai } from "@ai-sdk/openai";
-import { generateText, isStepCount, streamText, ToolLoopAgent, tool, wrapLanguageModel } from "ai";
+import {
+  experimental_toolCaller,
+  generateText,
+  isStepCount,
+  streamText,
+  ToolLoopAgent,
+  type ToolSet,
+  tool,
+  wrapLanguageModel,
+} from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { Failure, type Job, Worker } from "quorla";
 import { clusterModel, durable } from "quorla/ai";
@@ -333,4 +342,22 @@ test("only an unrecorded tool changes its context", async () => {
     (await inMemory(agent(unrecorded), new ToolCall("add", {}), "Done")).run;
   await assert.rejects((await start([])).result(), /cart has changed while the tool add ran/);
   assert.deepEqual(await (await start(["add"])).result(), ["tea"]);
+});
+
+test("a tool that calls other tools, as code mode does, gets them and is one step", async () => {
+  const sent: string[] = [];
+  const bind = (tools: ToolSet) =>
+    tool({
+      inputSchema: z.object({}),
+      execute: (_, call) => tools.send_mail?.execute?.({ to: "ann" } as never, call as never),
+    });
+  const tools = { code: experimental_toolCaller(bind({}), { type: "local", bind }), send_mail: mail(sent) };
+  const agent = async (job: Job) => {
+    const experimental_toolCallers = { send_mail: ["code" as const] };
+    return (
+      await generateText(durable({ model: openai("smart"), prompt, stopWhen, tools, experimental_toolCallers }, job))
+    ).text;
+  };
+  const { run } = await inMemory(agent, new ToolCall("code", {}), "Done");
+  assert.deepEqual([await run.result(), sent, names(run)], ["Done", ["ann"], ["tool/code"]]);
 });

@@ -1,6 +1,13 @@
 // The calls of the AI SDK's tools as steps, and its approvals as questions.
 
-import type { Tool, ToolApprovalConfiguration, ToolApprovalStatus, ToolSet } from "ai";
+import {
+  type Experimental_ToolCallerTool,
+  experimental_toolCaller,
+  type Tool,
+  type ToolApprovalConfiguration,
+  type ToolApprovalStatus,
+  type ToolSet,
+} from "ai";
 import type { Duration } from "../amounts.js";
 import type { Job } from "../steps/job.js";
 import { NAME_BYTES_MAX } from "../steps/names.js";
@@ -54,24 +61,7 @@ export class Tools {
   }
 
   steps(): ToolSet {
-    return this.#each((name, tool) => {
-      // The answer would have to refer to state at the provider.
-      if (tool.type === "provider" && (tool.args.requireApproval ?? "never") !== "never")
-        throw unsupported(`ask for the approvals of the hosted tool ${name}`, "Get its tools with createMCPClient.");
-      const execute = tool.execute?.bind(tool);
-      if (!execute) return tool;
-      const step: Execute = (input, call) => {
-        this.timeout?.check(call.toolCallId);
-        // The tools of an agent that runs within a step are part of that one.
-        const isRecorded = !this.options.unrecorded?.includes(name) && !scope.getStore()?.step;
-        this.#hasUnrecordedCall ||= !isRecorded && !scope.getStore()?.step;
-        return isRecorded ? this.#step(name, execute, [input, call]) : execute(input, call);
-      };
-      const convert = tool.toModelOutput?.bind(tool);
-      const toModelOutput: Tool["toModelOutput"] =
-        convert && ((result) => (this.#done.has(result.toolCallId) ? { type: "text", value: DONE } : convert(result)));
-      return { ...tool, execute: step, toModelOutput } as Tool;
-    });
+    return this.#each((name, tool) => this.#recorded(name, tool));
   }
 
   /** The SDK's own rules decide which calls need approval, in its order of precedence. */
@@ -88,6 +78,30 @@ export class Tools {
           : needsApproval;
       return this.#ask(name, input, isNeeded ? "user-approval" : undefined);
     });
+  }
+
+  #recorded(name: string, tool: Tool): Tool {
+    // The answer would have to refer to state at the provider.
+    if (tool.type === "provider" && (tool.args.requireApproval ?? "never") !== "never")
+      throw unsupported(`ask for the approvals of the hosted tool ${name}`, "Get its tools with createMCPClient.");
+    const execute = tool.execute?.bind(tool);
+    const step: Execute | undefined =
+      execute &&
+      ((input, call) => {
+        this.timeout?.check(call.toolCallId);
+        // The tools of an agent or of code that runs within a step are part of that one.
+        const isRecorded = !this.options.unrecorded?.includes(name) && !scope.getStore()?.step;
+        this.#hasUnrecordedCall ||= !isRecorded && !scope.getStore()?.step;
+        return isRecorded ? this.#step(name, execute, [input, call]) : execute(input, call);
+      });
+    const convert = tool.toModelOutput?.bind(tool);
+    const toModelOutput: Tool["toModelOutput"] =
+      convert && ((result) => (this.#done.has(result.toolCallId) ? { type: "text", value: DONE } : convert(result)));
+    const own = { ...tool, execute: step, toModelOutput } as Tool;
+    // This property is not copied. With it, the SDK replaces the tool by one that knows the tools which it may call.
+    const caller = (tool as Partial<Experimental_ToolCallerTool>).experimental_toolCaller;
+    if (caller?.type !== "local") return caller ? experimental_toolCaller(own, caller) : own;
+    return experimental_toolCaller(own, { ...caller, bind: (tools) => this.#recorded(name, caller.bind(tools)) });
   }
 
   #each<T>(change: (name: string, tool: Tool) => T): Record<string, T> {

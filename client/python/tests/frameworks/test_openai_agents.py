@@ -17,6 +17,7 @@ import pytest
 from agent_site import DIRECT, MCP_SERVER, calls, in_memory, names, refusal, site
 from agents import Agent, RunContextWrapper, Runner, function_tool, handoff
 from agents.mcp import MCPServerStdio
+from agents.realtime import RealtimeAgent, RealtimeRunner
 from agents.testing import ScriptedModel
 from provider import Reply
 
@@ -283,3 +284,13 @@ def test_the_approvals_of_hosted_and_local_tools_are_questions() -> None:
     assert (run.result, names(run), commands) == ("Done", ["Run refund?", "Run shell?"], [])
     assert '"approve": true' in site().told()
     assert "has denied" in site().told()
+
+
+def test_a_realtime_session_is_refused() -> None:
+    async def run(job: AsyncJob) -> None:
+        with durable(job):
+            runner = RealtimeRunner(RealtimeAgent(name="support"))
+            async with await runner.run(model_config={"url": DIRECT.url.replace("http", "ws")}):
+                pass
+
+    assert "can't record a realtime session" in refusal(in_memory(run)[0].wait())

@@ -13,6 +13,8 @@ from fastmcp.client.transports import StdioTransport
 from pydantic_ai import Agent, ApprovalRequired, BinaryContent, ModelRetry, RunContext, TextOutput, Tool, ToolReturn
 from pydantic_ai.mcp import MCPToolset
 from pydantic_ai.models.fallback import FallbackModel
+from pydantic_ai.providers.openai import OpenAIProvider
+from pydantic_ai.realtime.openai import OpenAIRealtimeModel
 
 from quorla import AsyncJob, Job
 from quorla.frameworks.pydantic_ai import durable
@@ -204,3 +206,12 @@ def test_the_usage_of_agents_in_parallel_tools_and_in_an_output_function_counts_
         return [usage.requests, usage.output_tokens]
 
     assert in_memory(run, [ToolCall("write", {"text": text}) for text in "ab"], "Two words")[0].result == [5, 8]
+
+
+def test_a_realtime_session_is_refused() -> None:
+    async def run(job: AsyncJob) -> None:
+        model = OpenAIRealtimeModel("gpt-realtime", provider=OpenAIProvider(base_url=DIRECT.url))
+        async with Agent().realtime(model, capabilities=[durable(job)]).session():
+            pass
+
+    assert "can't record a realtime session" in refusal(in_memory(run)[0].wait())

@@ -32,6 +32,7 @@ DENIED = "A person has denied this call, so the tool did not run."
 """What the model is told."""
 DONE = "A person has confirmed that this call has done its work. Its result was lost."
 """What the model is told of an approved call that was interrupted."""
+AUDIO_CURE = "Run it in a service, and let its tools call functions."
 _UNKNOWN = {"outcome": "unknown"}
 
 _counts: WeakKeyDictionary[Job | AsyncJob, dict[str, Iterator[int]]] = WeakKeyDictionary()

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import copy
+import importlib
 import inspect
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from functools import partial
+from functools import partial, wraps
 from typing import Any, cast
 
 import agents
 from agents import Agent, FunctionTool, Handoff, Model, RunConfig, RunContextWrapper, Tool, ToolGuardrailFunctionOutput
 from agents.memory import Session, is_openai_responses_compaction_aware_session
+from agents.realtime import RealtimeSession
 from agents.run import AgentRunner, get_default_agent_runner, set_default_agent_runner
 from agents.tool import invoke_function_tool
 from agents.tool_context import ToolContext
@@ -22,7 +24,17 @@ from openai import AsyncOpenAI
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Failure, Job, JobNotSucceeded, values
-from quorla.frameworks._run import DENIED, DONE, Options, Run, ToolCall, foreign_model, step_name, unsupported
+from quorla.frameworks._run import (
+    AUDIO_CURE,
+    DENIED,
+    DONE,
+    Options,
+    Run,
+    ToolCall,
+    foreign_model,
+    step_name,
+    unsupported,
+)
 
 __all__ = ["durable"]
 
@@ -46,6 +58,24 @@ def durable(job: Job | AsyncJob, **options: Unpack[Options]) -> Iterator[None]:
         raise
     finally:
         _current.reset(token)
+
+
+def _refuse_within_durable(owner: type, name: str, what: str) -> None:
+    """Audio passes the runner and the cluster's models by, so a replay could not repeat it."""
+    method = getattr(owner, name)
+
+    @wraps(method)
+    async def guarded(*arguments: Any, **keywords: Any) -> Any:
+        if run := _current.get():
+            raise run.refuse(unsupported(f"record {what}", AUDIO_CURE))
+        return await method(*arguments, **keywords)
+
+    setattr(owner, name, guarded)
+
+
+_refuse_within_durable(RealtimeSession, "__aenter__", "a realtime session")
+with suppress(ImportError):  # It needs numpy.
+    _refuse_within_durable(importlib.import_module("agents.voice").VoicePipeline, "run", "a voice pipeline")
 
 
 class _Runner(AgentRunner):

@@ -23,7 +23,18 @@ from pydantic_ai.usage import RunUsage
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Job, failures, values
-from quorla.frameworks._run import DENIED, DONE, Codec, Options, Run, ToolCall, foreign_model, step_name, unsupported
+from quorla.frameworks._run import (
+    AUDIO_CURE,
+    DENIED,
+    DONE,
+    Codec,
+    Options,
+    Run,
+    ToolCall,
+    foreign_model,
+    step_name,
+    unsupported,
+)
 
 __all__ = ["durable"]
 
@@ -48,6 +59,11 @@ class _Durable(AbstractCapability[Any]):
     def get_ordering(self) -> CapabilityOrdering:
         """The agent's own handlers of approvals come first, and its wrappers get the cluster's model."""
         return CapabilityOrdering(position="innermost")
+
+    async def for_run(self, ctx: RunContext[Any]) -> AbstractCapability[Any]:
+        if not isinstance(ctx.model, Model):
+            raise unsupported("record a realtime session", AUDIO_CURE)
+        return self
 
     def get_wrapper_toolset(self, toolset: AbstractToolset[Any]) -> AbstractToolset[Any]:
         return _Steps(toolset, self.run)

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Collection, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from functools import cached_property, partial
+from importlib import metadata
 from typing import Any, Callable, NamedTuple, TypedDict, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -381,6 +382,16 @@ def _settlement(call: ToolCall) -> tuple[str, Any, Sequence[str]]:
 def unsupported(what: str, cure: str) -> Failure:
     """The error for a part of an agent that would not be durable."""
     return Failure(f"a durable agent can't {what}. {cure}", type="NotDurable", retry=False)
+
+
+def require(package: str, owner: object, *names: str) -> None:
+    """Refuses a version of a framework that lacks one of these private names, before any of its agents runs."""
+    for name in names:
+        if not hasattr(owner, name):
+            found = f"{package} {metadata.version(package)}, which has no {getattr(owner, '__name__', '')}.{name}"
+            raise ImportError(
+                f"this version of quorla can't make {found}, durable. Upgrade quorla, or downgrade {package}."
+            )
 
 
 def foreign_model(name: str) -> Failure:

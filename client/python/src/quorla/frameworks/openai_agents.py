@@ -32,11 +32,15 @@ from quorla.frameworks._run import (
     Run,
     ToolCall,
     foreign_model,
+    require,
     step_name,
     unsupported,
 )
 
 __all__ = ["durable"]
+
+require("openai-agents", Agent, "get_all_tools")
+require("openai-agents", FunctionTool, "_is_agent_tool")
 
 _LOCAL_TOOLS = (agents.ApplyPatchTool, agents.ComputerTool, agents.CustomTool, agents.LocalShellTool, agents.ShellTool)
 

@@ -10,6 +10,7 @@ from typing import Any, NoReturn
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError
 from pydantic_ai import DeferredToolRequests, DeferredToolResults, RunContext, ToolDenied, ToolReturn
+from pydantic_ai._enqueue import PendingMessageQueue
 from pydantic_ai.capabilities import AbstractCapability, CapabilityOrdering
 from pydantic_ai.exceptions import ApprovalRequired, CallDeferred, ModelRetry, ToolFailed, ToolRetryError
 from pydantic_ai.messages import ModelResponse, ToolCallPart
@@ -32,11 +33,15 @@ from quorla.frameworks._run import (
     Run,
     ToolCall,
     foreign_model,
+    require,
     step_name,
     unsupported,
 )
 
 __all__ = ["durable"]
+
+require("pydantic-ai-slim", RunContext, "_tool_call_order")
+require("pydantic-ai-slim", PendingMessageQueue, "append_in_call_order")
 
 _CLIENTS = {"openai": "AsyncOpenAI", "anthropic": "AsyncAnthropic"}
 _RANDOM_ID = "pyd_ai_"

@@ -19,10 +19,12 @@ from langgraph.pregel import Pregel
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Job
-from quorla.frameworks._run import Options
+from quorla.frameworks._run import Options, require
 from quorla.frameworks.langgraph import _graphs, _models, _tools
 
 __all__ = ["durable"]
+
+require("langgraph-prebuilt", ToolNode, "_run_one", "_arun_one")
 
 _current: ContextVar[_models.CountingRun | None] = ContextVar("quorla_langgraph", default=None)
 

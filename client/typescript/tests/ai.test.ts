@@ -9,11 +9,20 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { anthropic } from "@ai-sdk/anthropic";
 import { openai } from "@ai-sdk/openai";
-import { generateText, isStepCount, streamText, ToolLoopAgent, tool, wrapLanguageModel } from "ai";
+import {
+  experimental_toolCaller,
+  generateText,
+  isStepCount,
+  streamText,
+  ToolLoopAgent,
+  type ToolSet,
+  tool,
+  wrapLanguageModel,
+} from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { Failure, type Job, Worker } from "quorla";
 import { clusterModel, durable } from "quorla/ai";
-import type { Run } from "quorla/testing";
+import { Cluster, ModelError, type Run, ToolCall } from "quorla/testing";
 import { z } from "zod";
 import { blocks, directoryWith, eventually, PACKAGE, Process, PYTHON, ROOT, startCluster } from "./harness.js";
 
@@ -77,6 +86,15 @@ async function check(t: TestContext, agent: (job: Job) => Promise<unknown>, repl
   return run;
 }
 
+/** Starts the agent on a cluster in memory, where it begins again after each step. */
+async function inMemory(agent: (job: Job) => Promise<unknown>, ...answers: Parameters<Cluster["model"]>[1][]) {
+  const worker = new Worker();
+  const offered = worker.function("agent", { attempts: 3 }, (_: null, job) => agent(job));
+  const memory = new Cluster(worker);
+  const model = memory.model("smart", ...answers);
+  return { run: await memory.start(offered, null), model };
+}
+
 function mail(sent: string[], needsApproval?: (input: { to: string }) => boolean) {
   const execute = ({ to }: { to: string }) => `sent ${sent.push(to)}`;
   return tool({ inputSchema: z.object({ to: z.string() }), execute, needsApproval });
@@ -112,14 +130,17 @@ test("the guide's agent runs as before, in memory, and across a killed worker", 
   assert.deepEqual((await before.output()).split("\n"), [...lines, "Done", ""]);
 
   await script(t, replies);
-  const first = node("worker.js", "looking for order 9");
+  const mailer = node("worker.js", "mailing ann");
   const run = await cluster.start("support", prompt, { attempts: 3 });
   await answer(run, "yes");
+  assert.equal(await mailer.ended, null);
+  const first = node("worker.js", "looking for order 9");
+  await answer(run, "done");
   assert.equal(await first.ended, null);
   const second = node("worker.js");
   assert.equal(await run.result(), "Done");
   await second.stop();
-  const printed = (first.stdout + second.stdout).trim().split("\n");
+  const printed = (mailer.stdout + first.stdout + second.stdout).trim().split("\n");
   const bodies = await paid();
   t.diagnostic(`${bodies.length} requests paid, tools run: ${printed.join(", ")}`);
   assert.deepEqual([...printed].sort(), [...lines, "looking for order 9"].sort());
@@ -129,8 +150,10 @@ test("the guide's agent runs as before, in memory, and across a killed worker", 
     "tool/find_order",
     "Run send_mail?",
     "tool/send_mail",
+    "Has send_mail done its work?",
     "tool/find_order",
   ]);
+  assert(bodies[2]?.includes("A person has confirmed"));
 });
 
 test("only the approved calls of a streamed run are made, in each format", async (t) => {
@@ -227,4 +250,114 @@ test("a tool that waits within its step ends the job, and the model is not told"
   };
   const run = await check(t, agent, [calls(["wait", {}])]);
   assert.match(run.failure?.message ?? "", /Name its tool in unrecorded/);
+});
+
+test("a replay stops where the time was up, and a second try of the program goes on", async (t) => {
+  for (const how of ["generate", "stream"] as const) {
+    const sent: string[] = [];
+    let looks = 0;
+    const agent = async (job: Job) => {
+      // It stands for the signal of `timeout`, and fires at a known point.
+      const timer = new AbortController();
+      const execute = () => {
+        if (++looks === 1) timer.abort(new DOMException("too slow", "TimeoutError"));
+        return "found";
+      };
+      const tools = { look: tool({ inputSchema: z.object({}), execute }), send_mail: mail(sent) };
+      const own = durable(new ToolLoopAgent({ model: openai("smart"), tools, onError: () => {} }), job);
+      const talk = async (abortSignal?: AbortSignal) =>
+        (await own[how]({ prompt, abortSignal, timeout: 600_000 })).text;
+      const first = await talk(timer.signal).catch((error) => error.name);
+      return [first, await job.ask("Again?"), await talk()];
+    };
+    const run = await check(t, agent, [calls(["look", {}]), calls(mailTo("ann")), { text: "Done" }], ["yes"]);
+    assert.deepEqual([await run.result(), sent], [["TimeoutError", "yes", "Done"], ["ann"]]);
+  }
+});
+
+test("the option timeout is repeated in a replay", async (t) => {
+  const sent: string[] = [];
+  const agent = async (job: Job) => {
+    const execute = (_: object, { abortSignal }: { abortSignal?: AbortSignal }) =>
+      abortSignal?.aborted ? [] : once(abortSignal as AbortSignal, "abort").then(() => []);
+    const tools = { look: tool({ inputSchema: z.object({}), execute }), send_mail: mail(sent) };
+    const talk = generateText(durable({ model: openai("smart"), prompt, stopWhen, tools, timeout: 500 }, job));
+    return talk.then(
+      ({ text }) => text,
+      (error) => job.ask(error.name),
+    );
+  };
+  const worker = new Worker();
+  const offered = worker.function("impatient", (_: null, job) => agent(job));
+  await script(t, [calls(["look", {}]), calls(mailTo("ann")), { text: "Done" }]);
+  t.after(await cluster.serve(worker));
+  const run = await cluster.start(offered, null);
+  await answer(run, "escalated");
+  assert.deepEqual([await run.result(), sent], ["escalated", []]);
+});
+
+test("a hosted tool that needs approvals is refused", async () => {
+  const tools = { shop: openai.tools.mcp({ serverLabel: "shop", serverUrl: url, requireApproval: "always" }) };
+  const agent = async (job: Job) => (await generateText(durable({ model: openai("smart"), prompt, tools }, job))).text;
+  const { run, model } = await inMemory(agent, "Done");
+  await assert.rejects(run.result(), /can't ask for the approvals of the hosted tool shop/);
+  assert.equal(model.calls.length, 0);
+});
+
+test("a stream fails if its second request is refused", async () => {
+  const settings = { model: openai("smart"), stopWhen, tools: { send_mail: mail([]) }, onError: () => {} };
+  const agents = [
+    async (job: Job) => streamText(durable({ ...settings, prompt }, job)).text,
+    async (job: Job) => (await durable(new ToolLoopAgent(settings), job).stream({ prompt })).responseMessages,
+    (job: Job) => Array.fromAsync(streamText(durable({ ...settings, prompt }, job)).textStream),
+  ];
+  for (const agent of agents) {
+    const refusal = new ModelError(402, "the budget is used up", "budget_exceeded");
+    const { run } = await inMemory(agent, new ToolCall("send_mail", { to: "ann" }), refusal);
+    await assert.rejects(run.result(), /the budget is used up/);
+  }
+});
+
+test("a stream that breaks is no result, and the next attempt gets a whole one", async (t) => {
+  const worker = new Worker();
+  const offered = worker.function("broken", { attempts: 2, backoff: "1ms" }, async (_: null, job) => {
+    return streamText(durable({ model: openai.chat("smart"), prompt, onError: () => {} }, job)).text;
+  });
+  await script(t, [{ text: "Half of it", breaks: true, words: 2 }, { text: "All of it" }]);
+  t.after(await cluster.serve(worker));
+  assert.equal(await (await cluster.start(offered, null)).result(), "All of it");
+});
+
+test("only an unrecorded tool changes its context", async () => {
+  const contextSchema = z.custom<{ cart: string[]; job: Job }>();
+  const add = tool({ inputSchema: z.object({}), contextSchema, execute: (_, { context }) => context.cart.push("tea") });
+  const agent = (unrecorded: string[]) => async (job: Job) => {
+    const toolsContext = { add: { cart: [], job } };
+    await generateText(
+      durable({ model: openai("smart"), prompt, stopWhen, tools: { add }, toolsContext }, job, { unrecorded }),
+    );
+    return toolsContext.add.cart;
+  };
+  const start = async (unrecorded: string[]) =>
+    (await inMemory(agent(unrecorded), new ToolCall("add", {}), "Done")).run;
+  await assert.rejects((await start([])).result(), /cart has changed while the tool add ran/);
+  assert.deepEqual(await (await start(["add"])).result(), ["tea"]);
+});
+
+test("a tool that calls other tools, as code mode does, gets them and is one step", async () => {
+  const sent: string[] = [];
+  const bind = (tools: ToolSet) =>
+    tool({
+      inputSchema: z.object({}),
+      execute: (_, call) => tools.send_mail?.execute?.({ to: "ann" } as never, call as never),
+    });
+  const tools = { code: experimental_toolCaller(bind({}), { type: "local", bind }), send_mail: mail(sent) };
+  const agent = async (job: Job) => {
+    const experimental_toolCallers = { send_mail: ["code" as const] };
+    return (
+      await generateText(durable({ model: openai("smart"), prompt, stopWhen, tools, experimental_toolCallers }, job))
+    ).text;
+  };
+  const { run } = await inMemory(agent, new ToolCall("code", {}), "Done");
+  assert.deepEqual([await run.result(), sent, names(run)], ["Done", ["ann"], ["tool/code"]]);
 });

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 import threading
+import uuid
+from dataclasses import dataclass
 from typing import Annotated, Any
 
 import pytest
-from agent_site import DIRECT, calls, names, refusal, site
+from agent_site import DIRECT, calls, in_memory, names, refusal, site
 from cluster import PATIENCE
 from langchain.agents import create_agent
 from langchain.agents.middleware import HumanInTheLoopMiddleware
@@ -18,13 +21,24 @@ from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.func import entrypoint, task
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.prebuilt import InjectedState, ToolNode, tools_condition
+from langgraph.runtime import get_runtime
 from langgraph.types import Command, interrupt
 
 from quorla import AsyncJob, Job
 from quorla.frameworks.langgraph import durable
+from quorla.testing import ToolCall
 
 HELLO: Any = {"messages": ["Hello"]}
 BOTH = pytest.mark.parametrize("is_async", [False, True])
+
+
+@dataclass
+class Order:
+    tags: set[str]
+
+
+class Shop(MessagesState):
+    cart: Any
 
 
 def mail(sent: list[str], *, asks: bool = False) -> BaseTool:
@@ -200,7 +214,9 @@ def test_a_task_before_an_interrupt_is_not_repeated() -> None:
             return flow.invoke({})
 
     sent: list[str] = []
-    assert (site().run(run, [], ['{"ok": true}', "17"]).result, sent) == (["sent", {"ok": True}, "17"], ["ann"])
+    done = site().run(run, [], ['{"ok": true}', "17"])
+    assert (done.result, sent) == (["sent", {"ok": True}, "17"], ["ann"])
+    assert names(done) == ["tool/send_mail", "Continue?", "And now?"]
 
 
 def test_what_would_not_be_durable_is_refused() -> None:
@@ -217,3 +233,177 @@ def test_what_would_not_be_durable_is_refused() -> None:
     assert "use ainvoke" in refusal(site().run(blocking, []))
     graph = StateGraph(MessagesState).add_node(late).add_edge(START, "late").compile()
     assert "Ask in the next node" in refusal(site().run(running(graph), ["Hi"]))
+
+
+@BOTH
+def test_a_task_acts_once_also_with_other_arguments(is_async: bool) -> None:
+    def charge(card: str, _key: object) -> str:
+        charged.append(card)
+        return f"{card} {len(charged)}"
+
+    async def async_charge(card: str, key: object) -> str:
+        return charge(card, key)
+
+    @task
+    def order(card: str) -> Any:
+        return task(charge)(card, uuid.uuid4()).result()
+
+    @entrypoint()
+    def flow(card: str) -> Any:
+        return [order(card).result(), order(card).result(), interrupt("Ship?")]
+
+    @entrypoint()
+    async def async_flow(card: str) -> Any:
+        return [await order(card), await task(async_charge)(card, uuid.uuid4()), interrupt("Ship?")]
+
+    def plain(job: Job) -> Any:
+        with durable(job):
+            return [flow.invoke("visa"), flow.invoke("visa")]
+
+    async def awaited(job: AsyncJob) -> Any:
+        with durable(job):
+            return [await async_flow.ainvoke("visa"), await async_flow.ainvoke("visa")]
+
+    charged: list[str] = []
+    run, _ = in_memory(awaited if is_async else plain)
+    run.answer("now")
+    run.answer("later")
+    assert (run.result, len(charged)) == ([["visa 1", "visa 2", "now"], ["visa 3", "visa 4", "later"]], 4)
+
+
+def test_a_task_that_runs_beside_a_question_acts_once() -> None:
+    @task
+    async def charge() -> None:
+        charged.append(None)
+        await asyncio.sleep(0.3)  # The job could give up its slot meanwhile.
+
+    @entrypoint()
+    async def flow(job: Any) -> Any:
+        return (await asyncio.gather(charge(), job.ask("Ship?")))[1]
+
+    async def awaited(job: AsyncJob) -> Any:
+        with durable(job):
+            return await flow.ainvoke(job)
+
+    charged: list[None] = []
+    run, _ = in_memory(awaited)
+    run.answer("yes")
+    assert (run.result, len(charged)) == ("yes", 1)
+
+
+@pytest.mark.parametrize("asker", ["tool", "node"])
+def test_an_approved_tool_that_has_failed_runs_again_only_if_a_person_says_so(asker: str) -> None:
+    @tool
+    def pay() -> str:
+        """Its first two calls end without a result."""
+        assert asker == "node" or interrupt("Pay?")
+        payments.append(None)
+        if len(payments) < 3:
+            raise TimeoutError
+        return "paid"
+
+    def node(state: Any) -> Any:
+        assert interrupt("Pay?")
+        return {"messages": [pay.invoke(call) for call in state["messages"][-1].tool_calls]}
+
+    payments: list[None] = []
+    run, model = in_memory(running(graph_of([pay], node if asker == "node" else None)), ToolCall("pay"), "Done")
+    for count, answer in enumerate(["yes", "not-done", "not-done"]):
+        assert (run.question().name, len(payments)) == ("Has pay done its work?" if count else "Pay?", count)
+        run.answer(answer)
+    assert (run.result, len(payments), len(model.calls)) == (["Hello", "", "paid", "Done"], 3, 2)
+
+
+def test_a_breakpoint_is_refused_before_the_graph_starts() -> None:
+    inner = create_agent("openai:smart", [mail([])], interrupt_before=["tools"])
+    outer = StateGraph(MessagesState).add_node("inner", inner).add_edge(START, "inner").compile()
+    for graph in [inner, outer]:
+        run, model = in_memory(running(graph), ToolCall("send_mail", {"to": "ann"}))
+        assert ("can't stop at interrupt_before" in refusal(run.wait()), model.calls) == (True, [])
+
+
+def test_a_change_of_the_context_is_refused() -> None:
+    @tool
+    def log_in() -> None:
+        """Remembers the user."""
+        runtime: Any = get_runtime()
+        runtime.context["user"] = "ann"
+
+    def run(job: Job) -> None:
+        with durable(job):
+            graph_of([log_in]).invoke(HELLO, context={"user": None})
+
+    assert "user has changed while the tool log_in" in refusal(in_memory(run, ToolCall("log_in"), "Done")[0].wait())
+
+
+def test_the_values_of_a_command_keep_their_types_or_are_refused() -> None:
+    @dataclass
+    class Local:
+        pass
+
+    @tool
+    def fill(call: Annotated[str, InjectedToolCallId]) -> Command[Any]:
+        """Fills the cart."""
+        return Command(update={"cart": cart, "messages": [ToolMessage("full", tool_call_id=call, artifact=cart)]})
+
+    def run(job: Job) -> bool:
+        with durable(job):
+            state = agent.invoke(HELLO)
+        return bool(state["cart"] == state["messages"][2].artifact == cart)
+
+    shop: Any = Shop
+    agent = create_agent("openai:smart", [fill], state_schema=shop)
+    cart: list[Any] = [{1, 2}, (1, frozenset("a")), Order({"new"}), {1: b"\xff"}]
+    assert in_memory(run, ToolCall("fill"), "Done")[0].result
+    cart.append(Local())
+    assert "Define it at the top level" in refusal(in_memory(run, ToolCall("fill"), "Done")[0].wait())
+
+
+@BOTH
+def test_each_attempt_reads_the_same_states(is_async: bool) -> None:
+    def look(_: Any = None) -> Any:
+        return {
+            "cart": [len(graph.get_state(thread).values.get("messages", [])), len([*graph.get_state_history(thread)])]
+        }
+
+    async def async_look(_: Any = None) -> Any:
+        messages = (await graph.aget_state(thread)).values.get("messages", [])
+        return {"cart": [len(messages), len([one async for one in graph.aget_state_history(thread)])]}
+
+    def plain(job: Job) -> Any:
+        with durable(job):
+            before = look()
+            graph.update_state(thread, HELLO, "talk")
+            seen = [before["cart"], graph.invoke(HELLO, thread)["cart"], look()["cart"]]
+        return [seen, job.ask("Fine?")]
+
+    async def awaited(job: AsyncJob) -> Any:
+        with durable(job):
+            before = await async_look()
+            await graph.aupdate_state(thread, HELLO, "talk")
+            seen = [before["cart"], (await graph.ainvoke(HELLO, thread))["cart"], (await async_look())["cart"]]
+        return [seen, await job.ask("Fine?")]
+
+    thread: Any = {"configurable": {"thread_id": "ann"}}
+    nodes: Any = [("look", async_look if is_async else look), ("talk", lambda _: HELLO)]
+    graph: Any = StateGraph(Shop).add_sequence(nodes).add_edge(START, "look").compile(InMemorySaver())
+    run, _ = in_memory(awaited if is_async else plain)
+    run.answer("yes")
+    assert run.result == [[[0, 0], [2, 3], [3, 5]], "yes"]
+
+
+@pytest.mark.parametrize("asker", ["tool", "node"])
+def test_a_question_is_asked_again_if_its_answer_does_not_fit(asker: str) -> None:
+    @tool
+    def count() -> int:
+        """Asks for a number."""
+        return interrupt("How many?", response_schema=int)
+
+    def node(state: Any) -> Any:
+        number = interrupt("How many?", response_schema=int)
+        return {"messages": [ToolMessage(str(number), tool_call_id=state["messages"][-1].tool_calls[0]["id"])]}
+
+    run, _ = in_memory(running(graph_of([count], node if asker == "node" else None)), ToolCall("count"), "Done")
+    for answer in ["many", "many", "17"]:
+        run.answer(answer)
+    assert run.result == ["Hello", "", "17", "Done"]

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import datetime
 import sys
+from collections import defaultdict
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -12,13 +14,16 @@ from typing import Any
 import agents
 import openai
 import pytest
-from agent_site import DIRECT, MCP_SERVER, calls, names, refusal, site
+from agent_site import DIRECT, MCP_SERVER, calls, in_memory, names, refusal, site
 from agents import Agent, RunContextWrapper, Runner, function_tool, handoff
 from agents.mcp import MCPServerStdio
+from agents.realtime import RealtimeAgent, RealtimeRunner
 from agents.testing import ScriptedModel
+from provider import Reply
 
 from quorla import AsyncJob, Failure, Job
 from quorla.frameworks.openai_agents import durable
+from quorla.testing import ToolCall
 
 
 @dataclass
@@ -33,6 +38,12 @@ def mail(sent: list[str], needs_approval: Any = False) -> agents.FunctionTool:
         return "sent"
 
     return send_mail
+
+
+def says(item: dict[str, Any]) -> Reply:
+    """A response with this one item."""
+    head = {"id": "resp_1", "object": "response", "created_at": 0, "model": "smart", "status": "completed"}
+    return Reply(body={**head, "output": [item]})
 
 
 def running(agent: Agent[Any], **options: Any) -> Any:
@@ -140,18 +151,29 @@ def test_a_question_without_an_answer_in_time_is_denied() -> None:
     assert (run.result, sent) == ("Done", [])
 
 
-def test_a_change_of_the_context_gets_a_warning(caplog: pytest.LogCaptureFixture) -> None:
-    @function_tool
-    def postpone(context: RunContextWrapper[Order]) -> None:
-        context.context.day += datetime.timedelta(1)
+@pytest.mark.parametrize("unrecorded", [[], ["postpone"]])
+def test_only_an_unrecorded_tool_changes_the_context(unrecorded: list[str]) -> None:
+    async def run(job: AsyncJob) -> str:
+        @function_tool
+        async def postpone(context: RunContextWrapper[Order]) -> None:
+            await asyncio.sleep(0.05)  # The other tool begins.
+            context.context.day += datetime.timedelta(1)
+            is_changed.set()
 
-    async def run(job: AsyncJob) -> None:
-        with durable(job):
-            await Runner.run(agent, "Hello", context=Order(datetime.date(2027, 3, 1)))
+        @function_tool
+        async def look() -> None:
+            await is_changed.wait()
 
-    agent = Agent(name="support", model="smart", tools=[postpone])
-    site().run(run, [calls(("postpone", {})), "Done"])
-    assert "day of the context has changed while the tool postpone ran" in caplog.text
+        order, is_changed = Order(datetime.date(2027, 3, 1)), asyncio.Event()
+        with durable(job, unrecorded=unrecorded):
+            await Runner.run(Agent(name="support", model="smart", tools=[postpone, look]), "Hello", context=order)
+        return str(order.day)
+
+    done, _ = in_memory(run, [ToolCall("look"), ToolCall("postpone")], "Done")
+    if unrecorded:
+        assert done.result == "2027-03-02"
+    else:
+        assert "day has changed while the tool" in refusal(done.wait())
 
 
 def test_a_session_gets_each_item_once(tmp_path: Path) -> None:
@@ -186,3 +208,89 @@ def test_what_would_not_be_durable_is_refused() -> None:
     outer = Agent(name="outer", model="smart", tools=[foreign.as_tool("inner", "Has its errors told to the model.")])
     run = site().run(running(outer), [calls(("inner", {"input": "Hello"}))])
     assert "can't use the model ScriptedModel" in refusal(run)
+
+
+@pytest.mark.parametrize("owner", ["agent", "run"])
+def test_a_call_that_a_guardrail_has_blocked_does_not_run_in_the_replay(owner: str) -> None:
+    @agents.input_guardrail
+    async def fraud(*_: Any) -> agents.GuardrailFunctionOutput:
+        checks.append(None)
+        for _turn in range(20 if len(checks) > 1 else 0):
+            await asyncio.sleep(0.02)  # A model that runs beside it wins.
+        return agents.GuardrailFunctionOutput(None, tripwire_triggered=True)
+
+    async def run(job: AsyncJob) -> Any:
+        with durable(job), suppress(agents.InputGuardrailTripwireTriggered):
+            return (await Runner.run(agent, "Hello", run_config=config)).final_output
+        return await job.ask("What now?")
+
+    sent: list[str] = []
+    checks: list[None] = []
+    agent = Agent(name="support", model="smart", tools=[mail(sent)], input_guardrails=[fraud] * (owner == "agent"))
+    config = agents.RunConfig(input_guardrails=[fraud] * (owner == "run"))
+    done, model = in_memory(run, ToolCall("send_mail", {"to": "ann"}), "Done")
+    done.answer("nothing")
+    assert (done.result, sent, model.calls) == ("nothing", [], [])
+
+
+def test_a_session_gets_the_context_that_names_its_tenant() -> None:
+    class Tenants:
+        session_id = "chat"
+        session_settings: agents.SessionSettings | None = None
+
+        async def get_items(self, limit: int | None = None, wrapper: Any = None) -> list[Any]:
+            return list(stored[wrapper and wrapper.context])
+
+        async def add_items(self, items: list[Any], wrapper: Any = None) -> None:
+            stored[wrapper and wrapper.context] += items
+
+        async def pop_item(self, wrapper: Any = None) -> Any:
+            return stored[wrapper and wrapper.context].pop()
+
+        async def clear_session(self, wrapper: Any = None) -> None:
+            stored[wrapper and wrapper.context].clear()
+
+    async def run(job: AsyncJob) -> None:
+        with durable(job):
+            for tenant in ["ann", "bob"]:
+                await Runner.run(
+                    Agent(name="support", model="smart"), f"I am {tenant}", context=tenant, session=Tenants()
+                )
+
+    stored: dict[str, list[Any]] = defaultdict(list)
+    done, model = in_memory(run)
+    assert (done.result, [len(body["input"]) for body in model.calls]) == (None, [1, 1])
+    assert {tenant: len(items) for tenant, items in stored.items()} == {"ann": 2, "bob": 2}
+
+
+def test_the_approvals_of_hosted_and_local_tools_are_questions() -> None:
+    def execute(request: Any) -> str:
+        commands.extend(request.data.action.commands)
+        return "removed"
+
+    commands: list[str] = []
+    hosted = agents.HostedMCPTool({"type": "mcp", "server_label": "shop", "server_url": DIRECT.url})
+    shell = agents.ShellTool(executor=execute, needs_approval=True)
+    agent = Agent(name="support", model="smart", tools=[hosted, shell])
+    refund = {
+        "type": "mcp_approval_request",
+        "id": "mcpr_1",
+        "server_label": "shop",
+        "name": "refund",
+        "arguments": "{}",
+    }
+    remove = {"type": "shell_call", "id": "sh_1", "call_id": "1", "status": "completed", "action": {"commands": ["rm"]}}
+    run = site().run(running(agent, unrecorded=["shell"]), [says(refund), says(remove), "Done"], ["yes", "no"])
+    assert (run.result, names(run), commands) == ("Done", ["Run refund?", "Run shell?"], [])
+    assert '"approve": true' in site().told()
+    assert "has denied" in site().told()
+
+
+def test_a_realtime_session_is_refused() -> None:
+    async def run(job: AsyncJob) -> None:
+        with durable(job):
+            runner = RealtimeRunner(RealtimeAgent(name="support"))
+            async with await runner.run(model_config={"url": DIRECT.url.replace("http", "ws")}):
+                pass
+
+    assert "can't record a realtime session" in refusal(in_memory(run)[0].wait())

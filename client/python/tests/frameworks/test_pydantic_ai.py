@@ -3,18 +3,27 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import pytest
-from agent_site import DIRECT, MCP_SERVER, calls, names, refusal, site
+from agent_site import DIRECT, MCP_SERVER, calls, in_memory, names, refusal, site
 from fastmcp.client.transports import StdioTransport
-from pydantic_ai import Agent, ApprovalRequired, BinaryContent, ModelRetry, RunContext, Tool, ToolReturn
+from pydantic_ai import Agent, ApprovalRequired, BinaryContent, ModelRetry, RunContext, TextOutput, Tool, ToolReturn
 from pydantic_ai.mcp import MCPToolset
 from pydantic_ai.models.fallback import FallbackModel
+from pydantic_ai.providers.openai import OpenAIProvider
+from pydantic_ai.realtime.openai import OpenAIRealtimeModel
 
 from quorla import AsyncJob, Job
 from quorla.frameworks.pydantic_ai import durable
+from quorla.testing import ToolCall
+
+
+@dataclass
+class Ticket:
+    number: int
 
 
 def mail(sent: list[str], **options: Any) -> Tool[Any]:
@@ -121,3 +130,88 @@ def test_a_tool_whose_result_is_no_json_is_not_repeated() -> None:
 
 def test_a_model_of_another_format_is_refused() -> None:
     assert "can't use the model TestModel" in refusal(site().run(running(Agent("test")), []))
+
+
+def test_what_a_tool_enqueues_is_in_each_attempt() -> None:
+    def look(context: RunContext[Any], number: int) -> str:
+        context.enqueue(f"Order {number} is late.")
+        context.enqueue(f"Apologise for {number}.", priority="when_idle")
+        return "found"
+
+    sent: list[str] = []
+    agent = Agent("openai-chat:smart", tools=[look, mail(sent)])
+    looks = [ToolCall("look", {"number": number}) for number in [1, 2]]
+    run, model = in_memory(running(agent), looks, ToolCall("send_mail", {"to": "ann"}), "Done", "Sorry")
+    assert (run.result, sent, len(model.calls)) == ("Sorry", ["ann"], 4)
+    told = [message["content"] for message in model.calls[-1]["messages"] if message["role"] == "user"]
+    assert told == ["Hello", "Order 1 is late.", "Order 2 is late.", "Apologise for 1.", "Apologise for 2."]
+
+
+def test_other_changes_that_a_tool_makes_to_its_run_are_refused() -> None:
+    def shorten(context: RunContext[Any]) -> None:
+        context.request_compaction()
+
+    run, _ = in_memory(running(Agent("openai:smart", tools=[shorten])), ToolCall("shorten"), "Done")
+    assert "can't record ctx.request_compaction in the tool shorten" in refusal(run.wait())
+
+
+@pytest.mark.parametrize("mode", ["tool", "text"])
+def test_an_output_function_acts_once(mode: str) -> None:
+    def open_ticket(title: str) -> Ticket:
+        titles.append(title)
+        if title == "vague":
+            raise ModelRetry("say more")
+        return Ticket(len(titles))
+
+    async def run(job: AsyncJob) -> Any:
+        ticket = await running(agent)(job)
+        return [repr(ticket), await job.ask("Close?")]
+
+    titles: list[str] = []
+    agent = Agent("openai:smart", output_type=open_ticket if mode == "tool" else TextOutput(open_ticket))
+    answers = [ToolCall("final_result", {"title": one}) if mode == "tool" else one for one in ["vague", "clear"]]
+    done, model = in_memory(run, *answers)
+    done.answer("no")
+    assert (done.result, titles, len(model.calls)) == (["Ticket(number=2)", "no"], ["vague", "clear"], 2)
+    assert "say more" in str(model.calls[1])
+
+
+def test_an_output_function_can_request_steps() -> None:
+    async def confirm(context: RunContext[AsyncJob], text: str) -> str:
+        return await context.deps.ask(text)
+
+    run, _ = in_memory(running(Agent("openai:smart", deps_type=AsyncJob, output_type=TextOutput(confirm))), "Fine?")
+    run.answer("yes")
+    assert (run.result, names(run)) == ("yes", ["Fine?"])
+
+
+def test_a_change_of_deps_is_refused() -> None:
+    def count(context: RunContext[Ticket]) -> None:
+        context.deps.number += 1
+
+    async def run(job: AsyncJob) -> Any:
+        agent = Agent("openai:smart", deps_type=Ticket, tools=[count])
+        return (await agent.run("Hello", deps=Ticket(1), capabilities=[durable(job)])).output
+
+    assert "number has changed while the tool count" in refusal(in_memory(run, ToolCall("count"), "Done")[0].wait())
+
+
+def test_the_usage_of_agents_in_parallel_tools_and_in_an_output_function_counts_in_a_replay() -> None:
+    async def write(context: RunContext[AsyncJob], text: str) -> str:
+        return (await Agent("openai:smart").run(text, usage=context.usage, capabilities=[durable(context.deps)])).output
+
+    async def run(job: AsyncJob) -> list[int]:
+        agent = Agent("openai:smart", deps_type=AsyncJob, tools=[write], output_type=TextOutput(write))
+        usage = (await agent.run("Hello", deps=job, capabilities=[durable(job)])).usage
+        return [usage.requests, usage.output_tokens]
+
+    assert in_memory(run, [ToolCall("write", {"text": text}) for text in "ab"], "Two words")[0].result == [5, 8]
+
+
+def test_a_realtime_session_is_refused() -> None:
+    async def run(job: AsyncJob) -> None:
+        model = OpenAIRealtimeModel("gpt-realtime", provider=OpenAIProvider(base_url=DIRECT.url))
+        async with Agent().realtime(model, capabilities=[durable(job)]).session():
+            pass
+
+    assert "can't record a realtime session" in refusal(in_memory(run)[0].wait())

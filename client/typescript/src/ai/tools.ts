@@ -1,11 +1,20 @@
 // The calls of the AI SDK's tools as steps, and its approvals as questions.
 
-import type { Tool, ToolApprovalConfiguration, ToolApprovalStatus, ToolSet } from "ai";
+import {
+  type Experimental_ToolCallerTool,
+  experimental_toolCaller,
+  type Tool,
+  type ToolApprovalConfiguration,
+  type ToolApprovalStatus,
+  type ToolSet,
+} from "ai";
 import type { Duration } from "../amounts.js";
 import type { Job } from "../steps/job.js";
 import { NAME_BYTES_MAX } from "../steps/names.js";
 import { StepWithinStep, scope } from "../steps/scope.js";
+import type { Marks } from "./marks.js";
 import { unsupported } from "./models.js";
+import type { Timeout } from "./timeouts.js";
 
 export interface DurableOptions {
   /** The names of tools whose calls are not steps. They run in each attempt, and can request steps themselves. */
@@ -22,31 +31,37 @@ type Execute = NonNullable<Tool["execute"]>;
 type Outcome = { output: string } | { thrown: string } | { error: { name: string; message: string } };
 
 const DENIED = "A person has denied this call, so the tool did not run.";
+const DONE = "A person has confirmed that this call has done its work. Its result was lost.";
+const UNKNOWN = { outcome: "unknown" };
 const TAG = "$javascript";
 
 /** The tools of one run. */
 export class Tools {
   #broken?: { error: unknown };
+  /** Whether an unrecorded tool was called since the model's last request. It may change a shared context. */
+  #hasUnrecordedCall = false;
+  /** The tools of which a person has approved a call. */
+  #approved = new Set<string>();
+  /** The ids of the calls that have no result, and that a person has confirmed. */
+  #done = new Set<string>();
+  /** That of the latest call of `generateText` or `streamText`. */
+  timeout?: Timeout;
 
   constructor(
     private job: Job<unknown>,
+    private marks: Marks,
     private options: DurableOptions,
     private tools: ToolSet,
   ) {}
 
   /** Throws if a step could not be requested. The SDK would tell the model of that, and go on. */
   check(): void {
+    this.#hasUnrecordedCall = false;
     if (this.#broken) throw this.#broken.error;
   }
 
   steps(): ToolSet {
-    return this.#each((name, tool) => {
-      const execute = tool.execute?.bind(tool);
-      if (!execute || this.options.unrecorded?.includes(name)) return tool;
-      // The tools of an agent that runs within a step are part of that one.
-      const step: Execute = (...call) => (scope.getStore()?.step ? execute(...call) : this.#step(name, execute, call));
-      return { ...tool, execute: step } as Tool;
-    });
+    return this.#each((name, tool) => this.#recorded(name, tool));
   }
 
   /** The SDK's own rules decide which calls need approval, in its order of precedence. */
@@ -65,6 +80,30 @@ export class Tools {
     });
   }
 
+  #recorded(name: string, tool: Tool): Tool {
+    // The answer would have to refer to state at the provider.
+    if (tool.type === "provider" && (tool.args.requireApproval ?? "never") !== "never")
+      throw unsupported(`ask for the approvals of the hosted tool ${name}`, "Get its tools with createMCPClient.");
+    const execute = tool.execute?.bind(tool);
+    const step: Execute | undefined =
+      execute &&
+      ((input, call) => {
+        this.timeout?.check(call.toolCallId);
+        // The tools of an agent or of code that runs within a step are part of that one.
+        const isRecorded = !this.options.unrecorded?.includes(name) && !scope.getStore()?.step;
+        this.#hasUnrecordedCall ||= !isRecorded && !scope.getStore()?.step;
+        return isRecorded ? this.#step(name, execute, [input, call]) : execute(input, call);
+      });
+    const convert = tool.toModelOutput?.bind(tool);
+    const toModelOutput: Tool["toModelOutput"] =
+      convert && ((result) => (this.#done.has(result.toolCallId) ? { type: "text", value: DONE } : convert(result)));
+    const own = { ...tool, execute: step, toModelOutput } as Tool;
+    // This property is not copied. With it, the SDK replaces the tool by one that knows the tools which it may call.
+    const caller = (tool as Partial<Experimental_ToolCallerTool>).experimental_toolCaller;
+    if (caller?.type !== "local") return caller ? experimental_toolCaller(own, caller) : own;
+    return experimental_toolCaller(own, { ...caller, bind: (tools) => this.#recorded(name, caller.bind(tools)) });
+  }
+
   #each<T>(change: (name: string, tool: Tool) => T): Record<string, T> {
     return Object.fromEntries(Object.entries(this.tools).map(([name, tool]) => [name, change(name, tool as Tool)]));
   }
@@ -73,13 +112,27 @@ export class Tools {
     if ((typeof status === "object" ? status.type : status) !== "user-approval") return status;
     const { by, within } = this.options;
     const terms = { answers: ["yes", "no"], by, within, otherwise: within === undefined ? undefined : "no" };
-    const answer = await this.job.ask(`Run ${tool}?`, { details: plain(input), ...terms });
+    const ask = () => this.job.ask(`Run ${tool}?`, { details: plain(input), ...terms });
+    const answer = await (this.timeout?.during(ask) ?? ask());
+    if (answer === "yes") this.#approved.add(tool);
     return answer === "yes" ? "approved" : { type: "denied", reason: DENIED };
   }
 
   async #step(tool: string, execute: Execute, [input, call]: Parameters<Execute>): Promise<unknown> {
     const name = `tool/${tool}/${call.toolCallId}`.replace(/[^\w./:-]/g, "-").slice(0, NAME_BYTES_MAX);
     const work = async (): Promise<Outcome> => {
+      const before = snapshot(call.context);
+      const outcome = await attempt();
+      const after = snapshot(call.context);
+      const changed = Object.keys({ ...before, ...after }).filter((field) => before[field] !== after[field]);
+      if (!changed.length || this.#hasUnrecordedCall) return outcome;
+      // A replay would lack the change. A context may hold credentials, so it is never stored.
+      throw unsupported(
+        `keep a change of its context: ${changed.join(", ")} has changed while the tool ${tool} ran`,
+        "Return the value instead, or name the tool in unrecorded and put its effects into job.step.",
+      );
+    };
+    const attempt = async (): Promise<Outcome> => {
       try {
         return { output: written(await last(execute(input, call))) };
       } catch (error) {
@@ -91,15 +144,30 @@ export class Tools {
           : { thrown: written(error) };
       }
     };
-    let outcome: Outcome;
-    try {
-      outcome = await this.job.step(name, work, { input: plain(input) });
-    } catch (error) {
+    const outcome = await this.#once(tool, name, plain(input), work).catch((error) => {
       this.#broken ??= { error };
       throw error;
+    });
+    if (!outcome) {
+      this.#done.add(call.toolCallId);
+      return DONE;
     }
     if ("output" in outcome) return read(outcome.output);
     throw "error" in outcome ? Object.assign(new Error(), outcome.error) : read(outcome.thrown);
+  }
+
+  /** An approved call begins once, unless a person says that it has not done its work. Undefined if it has. */
+  async #once(tool: string, name: string, input: unknown, work: () => Promise<Outcome>): Promise<Outcome | undefined> {
+    for (;;) {
+      // A step can't note the start: the function may give up its slot between two steps, before the call has begun.
+      const mark = this.marks.unique("begun", name, input);
+      const once = async () => (!this.#approved.has(tool) || (await this.marks.claim(mark)) ? work() : UNKNOWN);
+      const outcome = await this.job.step(name, once, { input });
+      if (!("outcome" in outcome)) return outcome;
+      const terms = { details: input, answers: ["done", "not-done"], by: this.options.by };
+      const ask = () => this.job.ask(`Has ${tool} done its work?`, terms);
+      if ((await (this.timeout?.during(ask) ?? ask())) === "done") return undefined;
+    }
   }
 }
 
@@ -109,6 +177,25 @@ async function last(result: unknown): Promise<unknown> {
   let output: unknown;
   for await (output of result as AsyncIterable<unknown>);
   return output;
+}
+
+/** The fields of a context that are data. A client or a job changes with each use. */
+function snapshot(context: unknown): Record<string, string | undefined> {
+  const data = (_: string, part: unknown) => {
+    if (part instanceof Map || part instanceof Set) return [...part];
+    if (typeof part === "bigint") return String(part);
+    const isInstance =
+      typeof part === "object" && part && ![Object, Array, undefined].includes(part.constructor as never);
+    return isInstance ? undefined : part;
+  };
+  const text = (value: unknown) => {
+    try {
+      return JSON.stringify(value, data);
+    } catch {
+      return undefined; // It has a cycle.
+    }
+  };
+  return Object.fromEntries(Object.entries(context ?? {}).map(([name, value]) => [name, text(value)]));
 }
 
 function plain(value: unknown): unknown {

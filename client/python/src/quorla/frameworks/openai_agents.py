@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import copy
+import importlib
+import inspect
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from functools import partial
-from typing import Any
+from functools import partial, wraps
+from typing import Any, cast
 
 import agents
 from agents import Agent, FunctionTool, Handoff, Model, RunConfig, RunContextWrapper, Tool, ToolGuardrailFunctionOutput
 from agents.memory import Session, is_openai_responses_compaction_aware_session
+from agents.realtime import RealtimeSession
 from agents.run import AgentRunner, get_default_agent_runner, set_default_agent_runner
 from agents.tool import invoke_function_tool
 from agents.tool_context import ToolContext
@@ -21,9 +24,23 @@ from openai import AsyncOpenAI
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Failure, Job, JobNotSucceeded, values
-from quorla.frameworks._run import DENIED, Options, Run, foreign_model, step_name, unsupported
+from quorla.frameworks._run import (
+    AUDIO_CURE,
+    DENIED,
+    DONE,
+    Options,
+    Run,
+    ToolCall,
+    foreign_model,
+    require,
+    step_name,
+    unsupported,
+)
 
 __all__ = ["durable"]
+
+require("openai-agents", Agent, "get_all_tools")
+require("openai-agents", FunctionTool, "_is_agent_tool")
 
 _LOCAL_TOOLS = (agents.ApplyPatchTool, agents.ComputerTool, agents.CustomTool, agents.LocalShellTool, agents.ShellTool)
 
@@ -45,6 +62,24 @@ def durable(job: Job | AsyncJob, **options: Unpack[Options]) -> Iterator[None]:
         raise
     finally:
         _current.reset(token)
+
+
+def _refuse_within_durable(owner: type, name: str, what: str) -> None:
+    """Audio passes the runner and the cluster's models by, so a replay could not repeat it."""
+    method = getattr(owner, name)
+
+    @wraps(method)
+    async def guarded(*arguments: Any, **keywords: Any) -> Any:
+        if run := _current.get():
+            raise run.refuse(unsupported(f"record {what}", AUDIO_CURE))
+        return await method(*arguments, **keywords)
+
+    setattr(owner, name, guarded)
+
+
+_refuse_within_durable(RealtimeSession, "__aenter__", "a realtime session")
+with suppress(ImportError):  # It needs numpy.
+    _refuse_within_durable(importlib.import_module("agents.voice").VoicePipeline, "run", "a voice pipeline")
 
 
 class _Runner(AgentRunner):
@@ -79,7 +114,8 @@ def _arguments(agent: Agent[Any], input: Any, options: dict[str, Any]) -> dict[s
         )
     config.model_provider = _Models(run, config.model_provider)
     config.model = _model(run, config.model)
-    session = options.get("session") and _Session(run, options["session"])
+    config.input_guardrails = config.input_guardrails and _blocking(config.input_guardrails)
+    session = None if options.get("session") is None else _Session(run, options["session"])
     return {
         **options,
         "starting_agent": _agent(run, agent, {}),
@@ -109,8 +145,17 @@ def _agent(run: Run, agent: Agent[Any], copies: dict[int, Agent[Any]]) -> Agent[
 
     vars(own)["get_all_tools"] = all_tools  # It includes the tools of MCP servers.
     own.model = _model(run, agent.model)
+    own.input_guardrails = _blocking(agent.input_guardrails)
     own.handoffs = [handoff(one) if isinstance(one, Handoff) else _agent(run, one, copies) for one in agent.handoffs]
     return own
+
+
+def _blocking(guardrails: list[agents.InputGuardrail[Any]]) -> list[agents.InputGuardrail[Any]]:
+    """A guardrail that runs beside the model could lose that race in a replay, where the model answers at once."""
+    copies = [copy.copy(guardrail) for guardrail in guardrails]
+    for guardrail in copies:
+        guardrail.run_in_parallel = False
+    return copies
 
 
 def _model(run: Run, model: Any) -> Any:
@@ -140,7 +185,7 @@ def _tool(run: Run, tool: Tool) -> Tool:
             unsupported(f"record the calls of a {type(tool).__name__}", f"Name {tool.name!r} in unrecorded=.")
         )
     if not isinstance(tool, FunctionTool):
-        return tool
+        return _asking(run, tool)
     own = copy.copy(tool)
     if tool.needs_approval is not False:
         # Unlike an interruption, a guardrail does not end a streamed run.
@@ -151,7 +196,39 @@ def _tool(run: Run, tool: Tool) -> Tool:
     if run.records(tool.name) and not tool._is_agent_tool:
         own.timeout_seconds = None  # It applies within the step, so that its outcome is recorded.
         own.on_invoke_tool = partial(_invoke, run, tool)
+    elif not tool._is_agent_tool:
+        own.timeout_seconds = None
+        own.on_invoke_tool = partial(_invoke_unrecorded, run, tool)
     return own
+
+
+def _asking(run: Run, tool: Tool) -> Tool:
+    """A tool that is no function has a callback for its approvals. Without a decision, the run would end."""
+
+    async def approve_hosted(request: agents.MCPToolApprovalRequest) -> Any:
+        return _decision(await run.approves(request.data.name, _parsed(request.data.arguments)))
+
+    async def approve_local(callback: Any, context: RunContextWrapper[Any], item: agents.ToolApprovalItem) -> Any:
+        decision = callback and callback(context, item)
+        decision = await decision if inspect.isawaitable(decision) else decision
+        if decision and decision.get("approve") is not None:
+            return decision
+        call: Any = item.raw_item if isinstance(item.raw_item, dict) else item.raw_item.model_dump(exclude_none=True)
+        details = {name: call[name] for name in ("action", "operation", "operations", "input") if name in call}
+        return _decision(await run.approves(tool.name, details))
+
+    own: Any = copy.copy(tool)
+    if isinstance(tool, agents.HostedMCPTool) and not tool.on_approval_request:
+        own.on_approval_request = approve_hosted
+    elif getattr(tool, "needs_approval", False):
+        own.on_approval = partial(approve_local, own.on_approval)
+    else:
+        return tool
+    return cast(Tool, own)
+
+
+def _decision(is_approved: bool) -> dict[str, Any]:
+    return {"approve": True} if is_approved else {"approve": False, "reason": DENIED}
 
 
 async def _approve(run: Run, tool: FunctionTool, call: agents.ToolInputGuardrailData) -> ToolGuardrailFunctionOutput:
@@ -160,6 +237,11 @@ async def _approve(run: Run, tool: FunctionTool, call: agents.ToolInputGuardrail
     if needed.outcome == "invoke" or await run.approves(tool.name, _parsed(arguments)):
         return ToolGuardrailFunctionOutput.allow()
     return ToolGuardrailFunctionOutput.reject_content(DENIED)
+
+
+async def _invoke_unrecorded(run: Run, tool: FunctionTool, context: ToolContext[Any], arguments: str) -> Any:
+    with run.unrecorded_call():
+        return await invoke_function_tool(function_tool=tool, context=context, arguments=arguments)
 
 
 async def _invoke(run: Run, tool: FunctionTool, context: ToolContext[Any], arguments: str) -> Any:
@@ -173,7 +255,10 @@ async def _invoke(run: Run, tool: FunctionTool, context: ToolContext[Any], argum
                 return {"value": output, "text": str(output)}
         return str(output)
 
-    recorded = await run.async_step(step_name(tool.name, context.tool_call_id), work, _parsed(arguments))
+    step = step_name(tool.name, context.tool_call_id)
+    recorded = await run.async_tool_step(ToolCall(tool.name, step, _parsed(arguments), tool.name in run.approved), work)
+    if recorded is None:
+        return DONE
     if isinstance(recorded, str):
         return recorded
     # The model gets the text, which must be the same in each process. That of a set, for example, is not.
@@ -199,14 +284,25 @@ class _Session:
         self.session_id = inner.session_id
         self.session_settings = getattr(inner, "session_settings", None)
 
-    async def get_items(self, limit: int | None = None) -> Any:
-        return await self._run.async_step("session/get", lambda: self._inner.get_items(limit), self.session_id)
+    async def get_items(self, limit: int | None = None, *, wrapper: Any = None) -> Any:
+        given = {} if limit is None else {"limit": limit}
+        work = partial(self._inner.get_items, **given, **self._context(wrapper))
+        return await self._run.async_step("session/get", work, self.session_id)
 
-    async def add_items(self, items: Any) -> None:
-        await self._run.async_step("session/add", lambda: self._inner.add_items(items), [self.session_id, items])
+    async def add_items(self, items: Any, *, wrapper: Any = None) -> None:
+        work = partial(self._inner.add_items, items, **self._context(wrapper))
+        await self._run.async_step("session/add", work, [self.session_id, items])
 
-    async def pop_item(self) -> Any:
-        return await self._run.async_step("session/pop", self._inner.pop_item, self.session_id)
+    async def pop_item(self, *, wrapper: Any = None) -> Any:
+        work = partial(self._inner.pop_item, **self._context(wrapper))
+        return await self._run.async_step("session/pop", work, self.session_id)
 
-    async def clear_session(self) -> None:
-        await self._run.async_step("session/clear", self._inner.clear_session, self.session_id)
+    async def clear_session(self, *, wrapper: Any = None) -> None:
+        work = partial(self._inner.clear_session, **self._context(wrapper))
+        await self._run.async_step("session/clear", work, self.session_id)
+
+    def _context(self, wrapper: Any) -> dict[str, Any]:
+        """The SDK gives its context to a session whose four methods all take it."""
+        methods = (self._inner.get_items, self._inner.add_items, self._inner.pop_item, self._inner.clear_session)
+        is_taken = wrapper is not None and all("wrapper" in inspect.signature(one).parameters for one in methods)
+        return {"wrapper": wrapper} if is_taken else {}

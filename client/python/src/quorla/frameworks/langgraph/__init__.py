@@ -19,10 +19,12 @@ from langgraph.pregel import Pregel
 from typing_extensions import Unpack
 
 from quorla import AsyncJob, Job
-from quorla.frameworks._run import Options
+from quorla.frameworks._run import Options, require
 from quorla.frameworks.langgraph import _graphs, _models, _tools
 
 __all__ = ["durable"]
+
+require("langgraph-prebuilt", ToolNode, "_run_one", "_arun_one")
 
 _current: ContextVar[_models.CountingRun | None] = ContextVar("quorla_langgraph", default=None)
 
@@ -51,6 +53,9 @@ def _wrap(owner: type, name: str, wrapper: Callable[..., Any]) -> None:
 register_configure_hook(_current, inheritable=True)
 _wrap(Pregel, "stream", _graphs.stream)
 _wrap(Pregel, "astream", _graphs.stream)
+for _name in ("get_state", "get_state_history", "bulk_update_state"):
+    _wrap(Pregel, _name, _graphs.use_state)
+    _wrap(Pregel, f"a{_name}", _graphs.use_state)
 _wrap(ToolNode, "_run_one", _tools.run_in_node)
 _wrap(ToolNode, "_arun_one", _tools.async_run_in_node)
 _wrap(BaseTool, "run", _tools.run_alone)

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from cluster import PATIENCE, Cluster
+from working import working
 
 import quorla
 
@@ -107,3 +108,36 @@ def test_an_async_client_serves_one_loop_after_another_and_says_what_is_refused(
 
 def test_both_clients_have_the_same_methods() -> None:
     assert all(name.startswith("_") for name in set(dir(quorla.Client)) ^ set(dir(quorla.AsyncClient)))
+
+
+@pytest.mark.parametrize("node", range(3))
+def test_calls_with_a_key_keep_their_order_whatever_their_size(cluster: Cluster, node: int) -> None:
+    client = quorla.Client(cluster.url, cluster.token)
+    worker = quorla.Worker(client)
+
+    @worker.function
+    def note(message: str, job: quorla.Job) -> str:
+        job.state["seen"] = job.state.get("seen", "") + message[0]
+        return str(job.state["seen"])
+
+    async def send() -> list[str]:
+        async with quorla.AsyncClient(list(cluster.nodes())[node], cluster.token) as client:
+            await client.call(note, "opens the connection", key=f"other-{node}")
+            messages = (str(number) * (1 if number % 2 else 20_000) for number in range(8))
+            return await asyncio.gather(*(client.call(note, text, key=f"ann-{node}") for text in messages))
+
+    with working(worker, client):
+        assert asyncio.run(send())[-1] == "01234567"
+
+
+def test_jobs_of_a_workspace_keep_their_order_whatever_their_size(cluster: Cluster) -> None:
+    async def send() -> list[quorla.JobId]:
+        async with quorla.AsyncClient(cluster.url, cluster.token) as client:
+            await client.submit(["true"])
+            words = (str(number) * (1 if number % 2 else 20_000) for number in range(8))
+            commands = (["sh", "-c", 'printf %.1s "$0" >> seen; cat seen', word] for word in words)
+            return await asyncio.gather(*(client.submit(command, workspace="desk") for command in commands))
+
+    last = asyncio.run(send())[-1]
+    cluster.quorla("job", "wait", last)
+    assert cluster.quorla("job", "logs", last) == "01234567"

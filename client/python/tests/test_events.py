@@ -124,6 +124,8 @@ async def approval(is_first: bool, job: AsyncJob) -> list[str]:
 
 @worker.function()
 async def guarded(kind: str, job: AsyncJob) -> Any:
+    if kind == "outcome":
+        return await job.ask("Has refund done its work?", answers=["done", "not-done"])
     return await (job.sleep("1h") if kind == "sleep" else job.ask("Ship?", by=["shop", "alice"]))
 
 
@@ -356,8 +358,9 @@ def test_a_service_answers_what_programs_ask_if_its_definition_says_so(real: Dev
         real.quorla("apply", "-", stdin=web.replace("600", "601"))
         updates = (real.client.service("web")["summary"]["update"] for _ in tries())
         promotion = next(update["question"] for update in updates if update and update["question"])
-        assert named.question() and any(sleeping.steps for _ in tries())
-        for job, answer in [(named.id, "yes"), (sleeping.id, "now"), (promotion, "yes")]:
+        unknown = real.start(guarded, "outcome")
+        assert named.question() and unknown.question() and any(sleeping.steps for _ in tries())
+        for job, answer in [(named.id, "yes"), (sleeping.id, "now"), (promotion, "yes"), (unknown.id, "not-done")]:
             with pytest.raises(quorla.Refused) as refused:
                 backend.answer(job, answer)
             assert refused.value.code == "denied"

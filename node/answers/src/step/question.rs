@@ -1,8 +1,8 @@
 //! Questions and their answers.
 
 use quorla_api::{
-    AWAKE, AnswerQuestion, ErrorBody, ErrorCode, JobId, Question, QuestionAnswered, ReadLevel, Reply, Request, Restart,
-    StepReply, StepRequest,
+    AWAKE, AnswerQuestion, DONE, ErrorBody, ErrorCode, JobId, NOT_DONE, Question, QuestionAnswered, ReadLevel, Reply,
+    Request, Restart, StepReply, StepRequest,
 };
 use quorla_ledger::{
     command::{self, Command},
@@ -163,10 +163,13 @@ fn check_who_answers(trust: &Trust, attempt: &str, caller: &Caller, record: &Job
     Ok(())
 }
 
-/// Whether it is a question of `ask` that names no one who must answer it.
+/// Whether it is a question of `ask` that names no one who must answer it. Only a person settles an unknown outcome (R103).
 pub(crate) fn is_open_to_programs(record: &JobRecord) -> bool {
     let is_of_program = record.step_of().is_some() && record.attempts_made == 0 && !record.needs_consent();
-    is_of_program && record.question().is_some_and(|asked| !asked.is_sleep() && asked.answered_by.is_empty())
+    is_of_program
+        && record
+            .question()
+            .is_some_and(|asked| !asked.is_sleep() && asked.answered_by.is_empty() && asked.answers != [DONE, NOT_DONE])
 }
 
 pub(crate) fn routes() -> Vec<Route> {

@@ -74,6 +74,7 @@ const NEWER_TABLES: &[Table] = &[
     Table::Topics,
     Table::Unarchived,
 ];
+const BY_KEY: &str = " by the key ";
 const COMMANDS_AT_ONCE: usize = 4;
 /// `make stored` sets it to the folder of a new release.
 const KEEP_IN: &str = "QUORLA_KEEP_STORED_IN";
@@ -133,6 +134,13 @@ fn missing(place: &str, then: &Value, now: &Value) -> Vec<String> {
         (Value::Array(then), Value::Array(now)) if then.len() == now.len() => {
             let items = then.iter().zip(now).enumerate();
             items.flat_map(|(index, (then, now))| missing(&format!("{place}[{index}]"), then, now)).collect()
+        }
+        // The first release named people by their key. Today's program shows their name.
+        (Value::String(then), Value::String(now)) if then.contains(BY_KEY) => {
+            let (what, rest) = then.split_once(BY_KEY).unwrap();
+            let why = rest.trim_start_matches(|digit: char| digit.is_ascii_hexdigit());
+            let is_same = now.starts_with(what) && now.ends_with(why);
+            if is_same { Vec::new() } else { vec![format!("{place}: {then} was stored, {now} is shown")] }
         }
         _ if then == now => Vec::new(),
         _ => vec![format!("{place}: {then} was stored, {now} is shown")],

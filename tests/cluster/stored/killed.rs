@@ -30,8 +30,8 @@ async fn check_node(machines: &mut Machines, shown: &Shown, more: &[&str]) {
     machines.stop_node(0).await;
 }
 
-#[test]
-fn the_state_of_a_killed_node_lacks_most_of_its_log() {
+#[tokio::test]
+async fn the_state_of_a_killed_node_lacks_most_of_its_log() {
     for release in Release::all() {
         let place = tempfile::tempdir().unwrap();
         release.unpack("killed.tar.gz", place.path());

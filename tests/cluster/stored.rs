@@ -64,7 +64,6 @@ const NEWER_TABLES: &[Table] = &[
     Table::Functions,
     Table::KeptEntries,
     Table::KeptHeads,
-    Table::NamedJobs,
     Table::SavedOutputs,
     Table::Services,
     Table::SetTeams,

@@ -239,7 +239,7 @@ async fn options(machines: &Machines) {
     }
 }
 
-/// A workspace, a kept event, an undo that has failed, a job that keeps another one, and limits of a secret and of customers.
+/// A workspace, a kept event, an undo that has failed, a job that replaces others, and limits of a secret and of customers.
 async fn kept_things(machines: &Machines) {
     let run = async |arguments: &[&str]| machines.run(arguments).await.done();
     run(&["job", "run", "--workspace", "notes", "--", "sh", "-c", "echo kept > note"]).await;

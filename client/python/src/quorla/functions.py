@@ -1,4 +1,4 @@
-"""The job of a plain function. The function has a thread of its own, and its steps run on the worker's event loop."""
+"""The job of a plain function. The function runs in a thread, and its steps run on the worker's event loop."""
 
 from __future__ import annotations
 

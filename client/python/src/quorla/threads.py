@@ -7,6 +7,7 @@ import contextvars
 import functools
 import inspect
 import os
+import queue
 import threading
 import traceback
 from contextlib import suppress
@@ -14,29 +15,74 @@ from typing import Any, Callable, TypeVar
 
 from quorla.timers import is_library
 
+IDLE_MAX = 60.0
+"""Seconds after which a thread without work ends."""
+
 T = TypeVar("T")
 
+_Outcome = tuple[Any, "BaseException | None"]
+_Task = tuple[Callable[[], Any], "asyncio.Future[_Outcome]"]
 
-async def in_thread(work: Callable[..., T], *arguments: Any) -> T:
-    """Runs it in a new thread. If this is cancelled, the thread runs to its end."""
-    loop = asyncio.get_running_loop()
-    ended: asyncio.Future[tuple[Any, BaseException | None]] = loop.create_future()
 
-    def run() -> None:
-        outcome: tuple[Any, BaseException | None]
+class Threads:
+    """Threads that are reused. One is started only if all are busy, so there are never more than have worked at once."""
+
+    def __init__(self) -> None:
+        self._forget()
+        if hasattr(os, "register_at_fork"):
+            os.register_at_fork(after_in_child=self._forget)
+
+    async def run(self, work: Callable[..., T], *arguments: Any) -> T:
+        """Runs it in a thread, with this task's context variables. If this is cancelled, the work runs to its end."""
+        ended: asyncio.Future[_Outcome] = asyncio.get_running_loop().create_future()
+        with self._lock:
+            # The one that has worked last, so that those which are no longer needed can end.
+            inbox = self._idle.popitem()[0] if self._idle else None
+        if inbox is None:
+            inbox = queue.SimpleQueue()
+            threading.Thread(target=self._serve, args=[inbox], name="quorla", daemon=True).start()
+        inbox.put((functools.partial(contextvars.copy_context().run, work, *arguments), ended))
+        result: T
+        result, error = await ended
+        if error is not None:
+            raise error
+        return result
+
+    def _forget(self) -> None:
+        self._lock = threading.Lock()
+        self._idle: dict[queue.SimpleQueue[_Task], bool] = {}
+
+    def _serve(self, inbox: queue.SimpleQueue[_Task]) -> None:
+        while self._work_once(inbox):
+            pass
+
+    def _work_once(self, inbox: queue.SimpleQueue[_Task]) -> bool:
+        """False if the thread is to end."""
         try:
-            outcome = work(*arguments), None
+            work, ended = inbox.get(timeout=IDLE_MAX)
+        except queue.Empty:
+            with self._lock:
+                # If it is no longer listed, work is on its way.
+                return not self._idle.pop(inbox, False)
+        process = os.getpid()
+        outcome: _Outcome
+        try:
+            outcome = work(), None
         except BaseException as error:
             outcome = None, error
+        if os.getpid() != process:
+            return False  # The work has forked, and its child has returned.
+        # Before the end is known, so that the work which follows it finds this thread.
+        with self._lock:
+            self._idle[inbox] = True
         with suppress(RuntimeError):  # The loop is closed.
-            loop.call_soon_threadsafe(resolve, ended, outcome)
+            ended.get_loop().call_soon_threadsafe(resolve, ended, outcome)
+        return True
 
-    threading.Thread(target=contextvars.copy_context().run, args=[run], name="quorla", daemon=True).start()
-    result: T
-    result, error = await ended
-    if error is not None:
-        raise error
-    return result
+
+in_thread = Threads().run
+in_function_thread = Threads().run
+"""Functions have threads of their own, so that at most `slots` threads hold a connection to a database."""
 
 
 def resolve(future: asyncio.Future[T], result: T) -> None:

@@ -1,5 +1,5 @@
-"""A worker: a program that runs functions for a cluster. `async def` functions share one event loop, and each call of a
-plain function has a thread.
+"""A worker: a program that runs functions for a cluster. `async def` functions share one event loop, and plain functions
+run in threads, which are reused.
 """
 
 from __future__ import annotations

@@ -251,6 +251,10 @@ class AsyncJob(Steps, AsyncFileMethods):
         expense = self._expense(amount, on, paid, input_tokens=input_tokens, output_tokens=output_tokens)
         await self._runner.spend(expense)
 
+    async def is_last_attempt(self) -> bool:
+        """Whether the job has no attempt left if this one fails. See `Job.is_last_attempt`."""
+        return await self._runner.is_last_attempt()
+
     async def publish(self, event: str, value: Any = None, *, key: EventKey | None = None) -> EventPublished:
         """Publishes an event with this value. See `Job.publish`."""
         return await self._publish(event, value, key)

@@ -117,7 +117,7 @@ class Execution:
         if not isinstance(error, Failure):
             trace = type(error), error, failures.own_trace(error)
             log.warning("job %s: the function %s failed", job.id, self._offer.name, exc_info=trace)
-        return failures.failed(error)
+        return failures.failed(error, self._offer.retry_on)
 
     async def _in_task(self, value: Any) -> tuple[Any, BaseException | None]:
         self._waiting.main = asyncio.current_task()

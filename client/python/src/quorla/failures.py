@@ -12,6 +12,7 @@ from quorla.amounts import to_ms
 from quorla.errors import FAILED, Cause, Failure, JobNotSucceeded
 from quorla.jobs import RESULT_BYTES_MAX
 from quorla.payload import cut
+from quorla.retries import RetryOn
 
 UNFIT = 65
 """The code for an input or result that can't be converted. Another attempt would fail in the same way."""
@@ -28,7 +29,7 @@ def unfit(what: str, error: object) -> Failure:
     return Failure(f"{what}: {why}", code=UNFIT, retry=False)
 
 
-def failed(error: BaseException) -> dict[str, Any]:
+def failed(error: BaseException, retry_on: RetryOn | None = None) -> dict[str, Any]:
     """`outcome` and `failure` of a call or step that has raised this."""
     first = error
     while isinstance(first, _GROUP):
@@ -40,6 +41,7 @@ def failed(error: BaseException) -> dict[str, Any]:
         trace = traceback.format_exception(type(error), error, own_trace(error))
         text = f"{type(first).__name__}: {_words(first)}\n{''.join(trace)}"
     code = first.code if isinstance(first, Failure) else FAILED
+    code = retry_on.code_of(first, code) if retry_on else code
     return {"outcome": {"failed": {"code": code, "message": cut(text, RESULT_BYTES_MAX)}}, "failure": _shape(first)}
 
 

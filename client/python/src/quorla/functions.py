@@ -253,6 +253,12 @@ class Job(Steps, FileMethods):
         expense = self._expense(amount, on, paid, input_tokens=input_tokens, output_tokens=output_tokens)
         self._on_loop([], lambda: self._runner.spend(expense))
 
+    def is_last_attempt(self) -> bool:
+        """Whether the job has no attempt left if this one fails. It asks the cluster. Unlike `attempt`, it counts only
+        the attempts that have failed or timed out.
+        """
+        return self._on_loop([], self._runner.is_last_attempt)
+
     def publish(self, event: str, value: Any = None, *, key: EventKey | None = None) -> EventPublished:
         """Publishes an event with this value, for its readers and the jobs that wait for it with this `key`. It does
         not start the definition that created this job. If the function begins again and repeats the event with the same

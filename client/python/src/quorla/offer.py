@@ -7,12 +7,13 @@ import inspect
 import logging
 from collections.abc import Coroutine, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, is_dataclass
+from dataclasses import dataclass, field, is_dataclass
 from functools import cached_property
 from typing import Any, Callable, TypeVar, Union
 
 from quorla import values
 from quorla.payload import cut, to_json
+from quorla.retries import RetryOn
 
 DESCRIPTION_BYTES_MAX = 4096
 SCHEMA_BYTES_MAX = 32 * 1024
@@ -45,6 +46,7 @@ class Offer:
     typed: bool | None
     about: str | None
     defaults: dict[str, Any]
+    retry_on: RetryOn = field(default_factory=RetryOn)
 
     def __post_init__(self) -> None:
         function = self.function

@@ -10,6 +10,7 @@ from typing import Any, Callable, TypedDict
 from quorla import types
 from quorla.amounts import Amount, Duration, Size, to_budget, to_milli, to_ms, to_size
 from quorla.payload import to_payload
+from quorla.retries import CodeOrClass, RetryOn
 
 BACKOFF_MS = 1000
 BACKOFF_MS_MAX = 60_000
@@ -21,8 +22,6 @@ class _Policy(TypedDict, total=False):
     backoff: Duration
     """The delay before the second attempt. It doubles each time."""
     backoff_max: Duration
-    retry_on: int | Sequence[int]
-    """Retry only after these codes."""
     timeout: Duration | None
     """The same as `attempt_timeout`. Only in `client.call`, it is how long the caller waits."""
     attempt_timeout: Duration | None
@@ -44,11 +43,15 @@ class Defaults(_Policy, total=False):
     priority: int
     restart: str
     labels: dict[str, str]
+    retry_on: CodeOrClass | Sequence[CodeOrClass]
+    """Retry only after these codes, or after exceptions of these classes."""
 
 
 class Options(types.Options, _Policy, total=False):
     """Options of a job: the fields of its JSON, and the flags of `quorla job submit`."""
 
+    retry_on: int | Sequence[int]
+    """Retry only after these codes."""
     delay: Duration
     cpu: str | float
     memory: Size
@@ -90,7 +93,8 @@ def defaults(options: Mapping[str, Any]) -> dict[str, Any]:
     """The defaults of a function, as the cluster takes them."""
     for name in options.keys() - Defaults.__annotations__.keys():
         raise TypeError(f"{name} can't be a default of a function; these can: {', '.join(Defaults.__annotations__)}")
-    return fields(options)
+    codes = {"retry_on": RetryOn.of(options["retry_on"]).codes} if "retry_on" in options else {}
+    return fields({**options, **codes})
 
 
 def insist(call: dict[str, Any]) -> None:
@@ -125,6 +129,13 @@ def _listed(value: Any) -> list[Any]:
     return [value] if isinstance(value, (str, int)) else list(value)
 
 
+def _codes(given: Any) -> list[Any]:
+    codes = [given] if isinstance(given, type) else _listed(given)
+    if any(isinstance(code, type) for code in codes):
+        raise TypeError("a call can name only codes; give classes to `worker.function`")
+    return codes
+
+
 def _bound(duration: Duration | None) -> int | None:
     return None if duration is None else to_ms(duration)
 
@@ -148,7 +159,7 @@ _WORDS: dict[str, tuple[str, Callable[[Any], Any]]] = {
     "attempts": ("retry.attempts_max", _same),
     "backoff": ("retry.backoff.exponential.base_ms", to_ms),
     "backoff_max": ("retry.backoff.exponential.delay_ms_max", to_ms),
-    "retry_on": ("retry.retryable_exit_codes", _listed),
+    "retry_on": ("retry.retryable_exit_codes", _codes),
     "restart": ("restart", lambda when: "on_failure" if when == "on-failure" else when),
     "timeout": ("timeouts.attempt_ms", _bound),
     "attempt_timeout": ("timeouts.attempt_ms", _bound),

@@ -29,6 +29,7 @@ from quorla.order import Finish, Order
 from quorla.payload import to_bytes, to_json
 from quorla.receivers import Receivers
 from quorla.replay import Replay, StepPosition
+from quorla.retries import is_last_attempt
 from quorla.step import Step
 from quorla.threads import resolve, spawn
 from quorla.timers import is_library
@@ -323,6 +324,12 @@ class Runner:
         if told["waits"]:
             self.waiting.leave()
             raise self.waiting.signal
+
+    async def is_last_attempt(self) -> bool:
+        """Asks the cluster, unless the call says it, as in a cluster in memory."""
+        if "is_last_attempt" in self._call:
+            return bool(self._call["is_last_attempt"])
+        return is_last_attempt(await spawn(self._job_link.ask("GET", self._job_link.path, None, ANSWER_WITHIN)))
 
     async def start(self, step: Step) -> str:
         """Requests a step, and returns its job without waiting for its end."""

@@ -20,6 +20,7 @@ from quorla.client import Client
 from quorla.link import LoopLink
 from quorla.offer import Offer, add_offer, find_offer
 from quorla.printed import capturing
+from quorla.retries import RetryOn
 from quorla.session import Session
 from quorla.signals import signals_to
 from quorla.threads import run_until, running_loop
@@ -95,6 +96,7 @@ class Worker:
         Of several versions of one name, offer the newest last. New calls that name no version get that one.
         """
         fields = options.defaults(defaults)
+        retry_on = RetryOn.of(defaults.get("retry_on", ()))
 
         def offer(function: F) -> F:
             named = name if name and isinstance(name, str) else getattr(function, "__name__", "")
@@ -102,7 +104,7 @@ class Worker:
                 raise ValueError('the function has no name of its own: offer it with `worker.function("name")`')
             if (known := find_offer(self.offers, named, version)) and known.version == version:
                 raise ValueError(f"the function {named} is offered twice: give each a version of its own")
-            add_offer(self.offers, Offer(function, named, version, typed, description, fields))
+            add_offer(self.offers, Offer(function, named, version, typed, description, fields, retry_on))
             return function
 
         return offer(name) if callable(name) else offer

@@ -82,6 +82,7 @@ class Attempts:
             "job": job.id,
             "fence": job.fence,
             "attempt": job.failed_attempts + 1,
+            "is_last_attempt": job.failures + 1 >= job.setting("retry", "attempts_max", 1),
             "function": job.function,
             "input": job.request.get("stdin", ""),
             "state": state,
@@ -133,6 +134,7 @@ class Attempts:
         if real:
             offer.input_type = real.input_type
             offer.result_type = real.result_type
+            offer.retry_on = real.retry_on
         return offer
 
 

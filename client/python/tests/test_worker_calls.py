@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import gzip
+import json
+import subprocess
+import sys
 import threading
 from collections.abc import Iterator
 from contextvars import ContextVar
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import pytest
 from cluster import PATIENCE, Cluster
+from node import Answer, Node
 from working import working
 
 import quorla
@@ -16,9 +23,14 @@ import quorla.testing
 
 
 @pytest.fixture(scope="module")
-def client() -> Iterator[quorla.Client]:
-    with Cluster() as cluster:
-        yield quorla.Client(cluster.url, cluster.token)
+def cluster() -> Iterator[Cluster]:
+    with Cluster() as made:
+        yield made
+
+
+@pytest.fixture
+def client(cluster: Cluster) -> quorla.Client:
+    return quorla.Client(cluster.url, cluster.token)
 
 
 def test_threads_are_reused_and_context_variables_are_not(client: quorla.Client) -> None:
@@ -108,3 +120,122 @@ def test_a_function_knows_its_last_attempt(client: quorla.Client) -> None:
         assert answers_of(client, quorla.call(plain, attempts=18)) == [False] * 17 + [True]
         assert answers_of(client, quorla.call(waits)) == [False, True]
     assert answers_of(quorla.testing.Cluster(worker).client, quorla.call(plain)) == [False, False, True]
+
+
+@dataclass(frozen=True)
+class Frozen(Exception):
+    """Nothing can be written to it."""
+
+
+def test_middleware_surrounds_each_call_and_can_not_hide_its_error(client: quorla.Client) -> None:
+    worker = quorla.Worker(client)
+    current: ContextVar[str] = ContextVar("current")
+    events: list[str] = []
+
+    def work(value: str) -> str:
+        events.append(current.get())
+        if value == "fails":
+            raise Frozen
+        return value
+
+    worker.function("in_thread")(lambda value, _job: work(value))
+
+    @worker.function
+    async def in_task(value: str, job: quorla.AsyncJob) -> str:
+        return work(value)
+
+    @worker.middleware
+    def outer(_value: str, job: quorla.Job) -> Iterator[None]:
+        current.set(job.function)
+        try:
+            yield
+            events.append("returned")
+        except Exception as error:
+            events.append(type(error).__name__)
+
+    @worker.middleware
+    def inner(value: str, _job: quorla.Job) -> Iterator[None]:
+        if value == "refused":
+            raise PermissionError
+        yield
+        events.append("inner")
+
+    with working(worker, client):
+        for name in ("in_thread", "in_task"):
+            events.clear()
+            assert client.call(name, "works", timeout=PATIENCE) == "works"
+            for value, kind in (("fails", "Frozen"), ("refused", "PermissionError")):
+                with pytest.raises(quorla.JobNotSucceeded) as raised:
+                    client.call(name, value, timeout=PATIENCE)
+                assert raised.value.failure.type == kind
+            assert events == [name, "inner", "returned", name, "Frozen", "PermissionError"]
+    with pytest.raises(TypeError, match="yields once"):
+        worker.middleware(lambda _value, _job: None)
+
+
+def test_middleware_surrounds_each_submit(client: quorla.Client) -> None:
+    ends: list[object] = []
+
+    @client.middleware
+    def label(jobs: list[dict[str, Any]]) -> Iterator[None]:
+        for job in jobs:
+            job.setdefault("labels", {})["request"] = "r7"
+        try:
+            yield
+            ends.append(len(jobs))
+        except quorla.Refused as error:
+            ends.append(error.code)
+
+    job = quorla.job(["true"], labels={"own": "yes"})
+    submitted = [client.submit(job), *client.submit_many([job, job]), *client.submit_graph([job])]
+    for one in [*submitted, client.submit_array(job, range(2))]:
+        assert client.info(str(one))["labels"] == {"own": "yes", "request": "r7"}
+    with pytest.raises(quorla.Refused):
+        client.submit(job, attempts=0)
+    assert ends == [1, 2, 1, 1, "invalid_request"]
+    assert job["labels"] == {"own": "yes"}
+
+
+WITH_SENTRY = """
+import sys, quorla, sentry_sdk
+
+sentry_sdk.init(sys.argv[1], auto_enabling_integrations=False)  # Those would import all installed frameworks.
+worker = quorla.Worker(slots=1)
+
+@worker.function(attempts=2, backoff=0.001)
+def pay(card, job):
+    sentry_sdk.set_tag(card, "seen")
+    if job.attempt == 1:
+        raise quorla.Failure("later", retry_after=0.001)
+    raise ValueError(card)
+
+@worker.function
+async def last(card, job):
+    worker.stop()
+    raise KeyError(card)
+
+worker.run()
+"""
+
+
+def test_sentry_gets_each_error_with_its_traceback(cluster: Cluster, client: quorla.Client, tmp_path: Path) -> None:
+    (tmp_path / "shop.py").write_text(WITH_SENTRY)
+    with Node(lambda _: Answer({})) as sentry:
+        command = [sys.executable, "shop.py", sentry.url.replace("//", "//key@") + "/1"]
+        with subprocess.Popen(command, env=cluster.environment(), cwd=tmp_path) as worker:
+            try:
+                calls = [quorla.call("pay", "visa"), quorla.call("last", "amex")]
+                jobs = [client.wait(client.submit(call), PATIENCE)["id"] for call in calls]
+                assert worker.wait(PATIENCE) == 0
+            finally:
+                worker.kill()
+    items = [json.loads(line) for asked in sentry.asked for line in gzip.decompress(asked.body).splitlines()]
+    events = [item for item in items if "exception" in item]
+    errors = [event["exception"]["values"][-1] for event in events]
+    assert [error["type"] for error in errors] == ["ValueError", "KeyError"]
+    assert [error["stacktrace"]["frames"][-1]["function"] for error in errors] == ["pay", "last"]
+    assert [event["contexts"]["quorla"]["job"] for event in events] == jobs
+    assert [event["tags"] for event in events] == [
+        {"quorla.function": "pay", "visa": "seen"},
+        {"quorla.function": "last"},
+    ]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import builtins
+import copy
 import json
 import logging
 import os
@@ -24,6 +25,7 @@ from quorla.errors import JobNotSucceeded, NotNow, OutcomeUnknown, QuorlaError, 
 from quorla.events import EventKey, key_text
 from quorla.files import AsyncFileMethods, Store
 from quorla.link import LoopLink
+from quorla.middleware import Around
 from quorla.offer import Async, Called, Plain, R, V, result_type
 from quorla.payload import to_bytes, to_json
 from quorla.search import root
@@ -97,20 +99,29 @@ class AsyncClient(Erasures, AsyncFileMethods):
         return (await self._submit(jobs.request(job, **options), waits=False)).job
 
     async def _submit(self, job: JobRequest, *, waits: bool) -> _Submitted:
-        request = await results.attached(self.link, job)
-        key = request.pop("idempotency_key", None)
-        # The answer after a wait does not say whether the caller's key has led to an earlier job.
-        query = f"?wait_ms={SHORT_CALL_MS}" if waits and key is None else ""
-        told = await self.ask("POST", f"/v1/jobs{query}", request, key=key)
+        one = [await results.attached(self.link, job)]
+        with self._submitting(one):
+            (request,) = one
+            key = request.pop("idempotency_key", None)
+            # The answer after a wait does not say whether the caller's key has led to an earlier job.
+            query = f"?wait_ms={SHORT_CALL_MS}" if waits and key is None else ""
+            told = await self.ask("POST", f"/v1/jobs{query}", request, key=key)
         if "job_id" not in told:
             return _Submitted(JobId.of(told["id"], existing=False), told if told["state"] in ENDED else None)
         # A key that was generated here can only refer to this very submit.
         return _Submitted(JobId.of(told["job_id"], existing=told["existing"] and key is not None), None)
 
+    def _submitting(self, requests: builtins.list[JobRequest]) -> Around:
+        if self.transport.middleware:
+            # The caller's dictionaries stay as they are.
+            requests[:] = [copy.deepcopy(request) for request in requests]
+        return Around(self.transport.middleware, requests)
+
     async def submit_many(self, many: Iterable[Sequence[str] | JobRequest]) -> builtins.list[JobId | QuorlaError]:
         """Submits many jobs. Returns for each, in order, its id or the error that `submit` would raise."""
         requests = [await results.attached(self.link, jobs.request(job)) for job in many]
-        return await self.link.offload(batch.submit, self.transport, requests)
+        with self._submitting(requests):
+            return await self.link.offload(batch.submit, self.transport, requests)
 
     async def submit_graph(
         self, many: Iterable[JobRequest], *, idempotency_key: str | None = None
@@ -118,8 +129,10 @@ class AsyncClient(Erasures, AsyncFileMethods):
         """Submits up to 100 jobs of `quorla.job` or `quorla.call`: all of them, or none. A job can wait for earlier
         ones by name: `after=[{"name": "build"}]`. Returns their ids, in the same order.
         """
-        graph = {"jobs": [jobs.in_graph(await results.attached(self.link, job)) for job in many]}
-        return [JobId(job) for job in (await self.ask("POST", "/v1/graphs", graph, key=idempotency_key))["job_ids"]]
+        requests = [await results.attached(self.link, job) for job in many]
+        with self._submitting(requests):
+            told = await self.ask("POST", "/v1/graphs", {"jobs": [*map(jobs.in_graph, requests)]}, key=idempotency_key)
+        return [JobId(job) for job in told["job_ids"]]
 
     async def submit_array(
         self,
@@ -132,10 +145,12 @@ class AsyncClient(Erasures, AsyncFileMethods):
         """Submits a task for each index of a range, or for each item, which replaces `{}` in the command."""
         if isinstance(tasks, str) or (isinstance(tasks, range) and (tasks.step != 1 or not tasks)):
             raise TypeError(f"the tasks are a range without gaps, or a list of texts, not {tasks!r}")
-        job = await results.attached(self.link, jobs.request(each, **options))
-        key = job.pop("idempotency_key", None)
+        one = [await results.attached(self.link, jobs.request(each, **options))]
         given = {"tasks": {"first": tasks[0], "last": tasks[-1]}} if isinstance(tasks, range) else {"items": [*tasks]}
-        told = await self.ask("POST", "/v1/arrays", {"job": job, "running_max": running_max, **given}, key=key)
+        with self._submitting(one):
+            (job,) = one
+            key = job.pop("idempotency_key", None)
+            told = await self.ask("POST", "/v1/arrays", {"job": job, "running_max": running_max, **given}, key=key)
         return JobId.of(told["job_id"], existing=told["existing"] and key is not None)
 
     async def apply_definition(

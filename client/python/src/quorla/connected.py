@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from quorla import dev
 from quorla.errors import Refused
 from quorla.link import Link
+from quorla.middleware import M, checked
 from quorla.transport import Transport
 
 if TYPE_CHECKING:
@@ -48,6 +49,13 @@ class Connected:
     def anthropic(self) -> dict[str, Any]:
         """The same for Anthropic's client: `anthropic.Anthropic(**client.anthropic)`."""
         return self.link.openai("")
+
+    def middleware(self, middleware: M) -> M:
+        """Adds code that runs around each request that submits jobs. It takes the list of these jobs, as JSON that it
+        may change in place, and yields once: there they are submitted. The first one is the outermost.
+        """
+        self.transport.middleware.append(checked(middleware, "jobs"))
+        return middleware
 
     @classmethod
     def over(cls, link: Link) -> Self:

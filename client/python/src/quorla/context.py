@@ -58,6 +58,8 @@ class Steps:
 
     def __init__(self, call: dict[str, Any], say: Say, link: Link | None, writes: Writes) -> None:
         self.id: str = call["job"]
+        self.function: str = call["function"]
+        """The name of the function that it calls."""
         self.fence: int = call["fence"]
         """The fencing token, higher than that of any earlier attempt. Send it with writes to other systems, and refuse
         lower ones there.

@@ -9,7 +9,7 @@ import threading
 from functools import partial
 from typing import Any
 
-from quorla import failures, traces, values
+from quorla import failures, values
 from quorla.async_job import AsyncJob
 from quorla.calls import GIVEN_UP
 from quorla.context import Say
@@ -17,6 +17,7 @@ from quorla.errors import Failure, NotNow, OutcomeUnknown, QuorlaError, Waits
 from quorla.files import File, large
 from quorla.functions import Job
 from quorla.link import Link
+from quorla.middleware import Around
 from quorla.offer import Offer
 from quorla.payload import to_bytes
 from quorla.printed import Printed
@@ -126,9 +127,9 @@ class Execution:
         order = self._job._runner.order
         order.begin(is_on=self._job._runner.has_order)
         try:
-            with self.printed, traces.ParentSpan(self._job.traceparent):
+            with self.printed, Around(self._offer.middleware, value, self._job):
                 result = await self._offer.function(value, self._job)
-            order.check()
+                order.check()
             return result, None
         except GeneratorExit:
             raise
@@ -139,7 +140,7 @@ class Execution:
         assert isinstance(self._job, Job)
         self._job._thread = threading.current_thread()
         try:
-            with self.printed, traces.ParentSpan(self._job.traceparent):
+            with self.printed, Around(self._offer.middleware, value, self._job):
                 return self._offer.function(value, self._job), None
         except BaseException as error:
             return None, error

@@ -5,13 +5,14 @@ from __future__ import annotations
 import hashlib
 import inspect
 import logging
-from collections.abc import Coroutine, Mapping
+from collections.abc import Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, is_dataclass
 from functools import cached_property
 from typing import Any, Callable, TypeVar, Union
 
 from quorla import values
+from quorla.middleware import Middleware
 from quorla.payload import cut, to_json
 from quorla.retries import RetryOn
 
@@ -47,6 +48,8 @@ class Offer:
     about: str | None
     defaults: dict[str, Any]
     retry_on: RetryOn = field(default_factory=RetryOn)
+    middleware: Sequence[Middleware] = ()
+    """That of its worker, which may still add to it."""
 
     def __post_init__(self) -> None:
         function = self.function

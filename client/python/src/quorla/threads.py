@@ -25,7 +25,7 @@ _Task = tuple[Callable[[], Any], "asyncio.Future[_Outcome]"]
 
 
 class Threads:
-    """Threads that are reused. One is started only if all are busy, so there are never more than have worked at once."""
+    """Threads that are reused. One is started only if all are busy, so there are no more than have worked at once."""
 
     def __init__(self) -> None:
         self._forget()

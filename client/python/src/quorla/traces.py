@@ -7,8 +7,12 @@ import importlib
 import os
 import re
 import sys
+from collections.abc import Iterator
 from contextvars import ContextVar
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from quorla.context import Steps
 
 _VALID = re.compile("00-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})")
 
@@ -29,31 +33,23 @@ def of_request(method: str) -> str | None:
     return given if _VALID.fullmatch(given) else None
 
 
-class ParentSpan:
-    """Makes a span the parent of the spans and jobs of a function.
-
-    It is not a `contextmanager`, because that writes to the function's exception, which may be a frozen dataclass.
-    """
-
-    def __init__(self, traceparent: str | None) -> None:
-        self._traceparent = traceparent or ""
-        self._attached: object = None
-
-    def __enter__(self) -> None:
-        _of_call.set(self._traceparent)
-        found = _VALID.fullmatch(self._traceparent)
-        if found and (api := _opentelemetry()):
-            trace_id, span_id, flags = (int(digits, 16) for digits in found.groups())
-            parent = api.trace.SpanContext(trace_id, span_id, is_remote=True, trace_flags=api.trace.TraceFlags(flags))
-            self._attached = api.context.attach(api.trace.set_span_in_context(api.trace.NonRecordingSpan(parent)))
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+def join_attempt(_value: Any, job: Steps) -> Iterator[None]:
+    """A middleware that makes the span of the attempt the parent of the spans and jobs of its function."""
+    _of_call.set(job.traceparent or "")
+    attached = None
+    found = _VALID.fullmatch(job.traceparent or "")
+    if found and (api := _opentelemetry()):
+        trace_id, span_id, flags = (int(digits, 16) for digits in found.groups())
+        parent = api.trace.SpanContext(trace_id, span_id, is_remote=True, trace_flags=api.trace.TraceFlags(flags))
+        attached = api.context.attach(api.trace.set_span_in_context(api.trace.NonRecordingSpan(parent)))
+    try:
+        yield
+    finally:
         # The garbage collector closes an abandoned coroutine in the context of some other task.
-        if kind is GeneratorExit:
-            return
-        _of_call.set(None)
-        if self._attached:
-            _opentelemetry().context.detach(self._attached)
+        if sys.exc_info()[0] is not GeneratorExit:
+            _of_call.set(None)
+            if attached:
+                _opentelemetry().context.detach(attached)
 
 
 @functools.cache

@@ -16,6 +16,7 @@ from urllib3.exceptions import ConnectTimeoutError, HTTPError, NewConnectionErro
 
 from quorla import traces
 from quorla.errors import Refused
+from quorla.middleware import Middleware
 from quorla.tries import Missed, Outcome, Tries
 from quorla.version import VERSION
 
@@ -39,6 +40,8 @@ class Transport:
         self, urls: Sequence[str], token: str, ca_cert: str | None, patience: float, team: str | None = None
     ) -> None:
         self.nodes = [url.rstrip("/") for url in urls]
+        self.middleware: list[Middleware] = []
+        """It runs around the submits of each client that uses these connections."""
         self._current = 0
         self._patience = patience
         if ca_cert and not os.path.isfile(ca_cert):

@@ -1,5 +1,5 @@
-"""A worker: a program that runs functions for a cluster. `async def` functions share one event loop, and plain functions
-run in threads, which are reused.
+"""A worker: a program that runs functions for a cluster. `async def` functions share one event loop, and plain
+functions run in threads, which are reused.
 """
 
 from __future__ import annotations
@@ -13,11 +13,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
 
-from quorla import options
+from quorla import options, sentry, traces
 from quorla.amounts import Duration, to_seconds
 from quorla.async_client import AsyncClient
 from quorla.client import Client
 from quorla.link import LoopLink
+from quorla.middleware import M, Middleware, checked
 from quorla.offer import Offer, add_offer, find_offer
 from quorla.printed import capturing
 from quorla.retries import RetryOn
@@ -55,6 +56,7 @@ class Worker:
         self._opening: dict[str, Any] = {"name": name, "slots": slots, "labels": dict(labels or {})}
         self._is_stopping = False
         self._stop: Callable[[], object] | None = None
+        self._middleware: list[Middleware] = [traces.join_attempt, sentry.report_errors]
         self.offers: dict[str, Offer] = {}
         """Its functions, by name. Of several versions, all but the last are under `name@version`."""
 
@@ -104,10 +106,19 @@ class Worker:
                 raise ValueError('the function has no name of its own: offer it with `worker.function("name")`')
             if (known := find_offer(self.offers, named, version)) and known.version == version:
                 raise ValueError(f"the function {named} is offered twice: give each a version of its own")
-            add_offer(self.offers, Offer(function, named, version, typed, description, fields, retry_on))
+            add_offer(
+                self.offers, Offer(function, named, version, typed, description, fields, retry_on, self._middleware)
+            )
             return function
 
         return offer(name) if callable(name) else offer
+
+    def middleware(self, middleware: M) -> M:
+        """Adds code that runs around each attempt of each function, in its thread or task. It takes the value and the
+        job, and yields once: there the function runs, and its error is raised. The first one is the outermost.
+        """
+        self._middleware.append(checked(middleware, "value", "job"))
+        return middleware
 
     def run(self, drain: Duration | None = None) -> None:
         """Works until SIGTERM, SIGINT, the end of its terminal or `stop`. Calls then have the time `drain` to finish:

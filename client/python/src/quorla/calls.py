@@ -18,6 +18,9 @@ REPORT_ENDS_MAX = 160
 REPORT_BYTES_MAX = 512 * 1024
 """Bytes of the results in one report, with what these calls printed. A larger one is reported alone."""
 
+GRACE = 10.0
+"""Seconds for a call to end, if the worker itself asks it to stop, or if the order names no time."""
+
 GIVEN_UP = "given_up"
 NEVER = float("inf")
 
@@ -57,6 +60,9 @@ class _HeldCall:
     stop: float = NEVER
     is_ordered: bool = False
     is_asked: bool = False
+    grace: float = GRACE
+    overdue: float = NEVER
+    """From this time on it is hung: it was asked to stop, and its grace period is over."""
 
     def counts(self, now: float) -> bool:
         """A function that the worker has asked to stop may have done half of its work, whatever it returns."""
@@ -95,7 +101,7 @@ class Calls:
                 if held.call["fence"] not in self._running:
                     self._waiting[held.call["fence"]] = held
             elif "stop" in order:
-                self._stop(order["stop"]["fence"], now)
+                self._stop(order["stop"]["fence"], now, order["stop"].get("grace_ms", 0) / 1000 or GRACE)
 
     def prolong(self, worker: str, asked: float, seconds: float) -> None:
         """Extends a lease. It counts from its request, which is before it was granted. Replies may be late."""
@@ -124,6 +130,7 @@ class Calls:
         for fence, held in self._running.items():
             if not held.is_asked and now >= min(held.lease.notice, held.stop):
                 held.is_asked = True
+                held.overdue = now + held.grace
                 steps.append(Ask(fence))
         self._due = self.next()
         return steps
@@ -177,6 +184,21 @@ class Calls:
         """Whether a call runs that was not asked to stop."""
         return any(not held.is_asked for held in self._running.values())
 
+    def hung(self, now: float) -> list[str]:
+        """The jobs that still run after their grace period."""
+        return [held.call["job"] for held in self._running.values() if now >= held.overdue]
+
+    def has_only_hung(self, now: float) -> bool:
+        """Whether nothing is left but such calls."""
+        return not (self._waiting or self._ended) and all(now >= held.overdue for held in self._running.values())
+
+    def summaries(self) -> list[dict[str, Any]]:
+        """What the helper process needs to know of the calls that run."""
+        return [
+            {"worker": held.worker, "job": held.call["job"], "fence": fence, "overdue": held.overdue}
+            for fence, held in self._running.items()
+        ]
+
     def has_ends(self) -> bool:
         """Whether there is something to report."""
         return bool(self._ended)
@@ -194,10 +216,11 @@ class Calls:
         running = [min(held.lease.notice, held.stop) for held in self._running.values() if not held.is_asked]
         return min([held.lease.notice for held in self._waiting.values()] + running, default=NEVER)
 
-    def _stop(self, fence: int, now: float) -> None:
+    def _stop(self, fence: int, now: float, grace: float) -> None:
         self._give_up(fence)
         if fence in self._running:
             self._running[fence].is_ordered, self._running[fence].stop = True, now
+            self._running[fence].grace = grace
             self._due = now
 
     def _give_up(self, fence: int) -> None:

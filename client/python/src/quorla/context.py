@@ -89,8 +89,8 @@ class Steps:
     def cancelled(self) -> Cancelled:
         """True once the function should return: the job was cancelled or timed out, the worker is shutting down, or the
         cluster has been unreachable for so long that the job will run elsewhere. The task of an `async def` function is
-        then cancelled. A thread is never ended by force; in one, `job.cancelled.wait(seconds)` is a sleep that ends
-        early.
+        then cancelled. In a thread, `job.cancelled.wait(seconds)` is a sleep that ends early. A function that still
+        runs after its `kill_grace` ends with its process, where the worker can replace that.
         """
         event: Cancelled = vars(self).setdefault("cancelled", Cancelled())  # Two threads must get the same.
         return event

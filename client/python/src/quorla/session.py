@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import os
+import sys
 from collections.abc import Coroutine, Mapping
+from dataclasses import dataclass
 from typing import Any, Callable
 
 from quorla import clock
-from quorla.calls import NEVER, Calls, Start
+from quorla.calls import GRACE, NEVER, Calls, Start
 from quorla.errors import Refused
 from quorla.execution import Execution
 from quorla.keeper import Keeper
@@ -33,11 +36,26 @@ LAST_GRACE = 5.0
 log = logging.getLogger("quorla")
 
 
+@dataclass(frozen=True)
+class Replacement:
+    """How the process of a worker is replaced."""
+
+    begin: Callable[[bool], None]
+    """Called when it takes no more calls. The argument says whether some must still finish."""
+    memory_max: int | None
+    follows_kill: bool
+    """Whether another process is started if this one is killed."""
+
+
 class Session:
     """A running worker."""
 
-    def __init__(self, link: Link, opening: dict[str, Any], offers: Mapping[str, Offer]) -> None:
+    def __init__(
+        self, link: Link, opening: dict[str, Any], offers: Mapping[str, Offer], replacement: Replacement | None
+    ) -> None:
         self._link = link
+        self._replacement = replacement
+        self._kills = bool(replacement and replacement.follows_kill)
         self._offers = offers
         self._descriptions = [offer.description() for offer in offers.values()]
         functions = [{"name": offer.name, "version": offer.version} for offer in offers.values()]
@@ -58,11 +76,27 @@ class Session:
         self._failure: BaseException | None = None
         self._keeper: Keeper | None = None
         self._beaten = 0.0
+        self._is_retiring = False
+        self._has_had_calls = False
+        self._known_as_hung: set[str] = set()
+        self.left_keeper: Keeper | None = None
+        """Set if the helper process has outlived `run`, to report the hung calls."""
+
+    @property
+    def is_retired(self) -> bool:
+        """Whether `run` has ended only so that the process can be replaced."""
+        return self._is_retiring and not (self._is_stopped or self._failure)
+
+    @property
+    def has_calls(self) -> bool:
+        """Whether calls have outlived `run`."""
+        return bool(self._running)
 
     async def run(self, drain: float) -> None:
         """Works until it is stopped or refused."""
         try:
-            self._keeper = Keeper(self._link.transport.headers, self._link.transport.ca_cert, clock.BOOT)
+            transport = self._link.transport
+            self._keeper = Keeper(transport.headers, transport.ca_cert, clock.BOOT, GRACE, kills=self._kills)
         except OSError as error:
             log.warning(
                 "a function that blocks the interpreter can lose its lease, without the helper process: %s", error
@@ -74,16 +108,16 @@ class Session:
             self._close(NEVER)
             # After its token has expired, calls may finish for as long as the node renews their lease.
             await self._until(lambda: self._is_stopped or not self._calls.has_undisturbed(), NEVER)
-            await self._drain(drain)
+            await self._until(lambda: not self.is_retired or self._has_only_hung(), NEVER)
+            if not (self.is_retired and self._running):
+                await self._drain(drain)
         except asyncio.CancelledError:
             await self._drain(0)
             raise
         finally:
             for task in self._tasks:
                 task.cancel()
-            if self._keeper:
-                self._keeper.close()
-                self._keeper = None
+            self._end_keeper()
         if self._failure:
             raise self._failure
 
@@ -91,6 +125,41 @@ class Session:
         """Makes `run` shut down gracefully."""
         self._is_stopped = True
         self._closing.set()
+
+    def retire(self) -> None:
+        """Takes no more calls. `run` ends when only hung calls are left, however long the others take."""
+        self._is_retiring = True
+        self._closing.set()
+
+    def _has_only_hung(self) -> bool:
+        return self._calls.has_only_hung(clock.now()) and not self._is_delivering
+
+    def _end_keeper(self) -> None:
+        if self._keeper and self.is_retired and self._running:
+            calls = [{**one, "printed": self._running[one["fence"]].printed.told()} for one in self._calls.summaries()]
+            self._keeper.leave(calls, {call["worker"]: self._nodes[call["worker"]] for call in calls})
+            self.left_keeper = self._keeper
+        elif self._keeper:
+            self._keeper.close()
+        self._keeper = None
+
+    def _check_process(self) -> None:
+        """Retires the process if a call is hung, or if it has grown too large."""
+        hung = set(self._calls.hung(clock.now()))
+        cure = "its process is replaced" if self._replacement else "it keeps its slot until it returns"
+        for job in hung - self._known_as_hung:
+            log.warning("job %s: its function still runs after its grace period, so %s", job, cure)
+        self._known_as_hung = hung
+        if not self._replacement or self._closing.is_set():
+            return
+        # A program that is too large from its start would otherwise never do any work.
+        most = self._replacement.memory_max if self._has_had_calls else None
+        is_large = most is not None and _memory_bytes() > most
+        if is_large:
+            log.warning("process %d of the worker uses more than %d bytes, so it is replaced", os.getpid(), most)
+        if hung or is_large:
+            self.retire()
+            self._replacement.begin(len(self._running) > len(hung))
 
     def _close(self, within: float) -> None:
         self._closing.set()
@@ -117,6 +186,7 @@ class Session:
     async def _tick(self) -> None:
         while True:
             self._look()
+            self._check_process()
             await asyncio.sleep(min(max(self._calls.next() - clock.now(), 0.0), LOOK_PAUSE))
 
     def _now(self) -> float:
@@ -136,6 +206,8 @@ class Session:
                 self._begin(step.worker, step.call)
             else:
                 self._running[step.fence].stop()
+        if self._keeper and self._kills:
+            self._keeper.note(self._calls.summaries())
         if self._calls.has_ends():
             self._has_ends.set()
 
@@ -149,6 +221,7 @@ class Session:
         offer = find_offer(self._offers, call["function"], call.get("version"))
         assert offer, "a worker gets only the calls of its functions"
         self._running[call["fence"]] = Execution(offer, call, self._link, say, send)
+        self._has_had_calls = True
         self._start(self._call(call["fence"]))
 
     async def _call(self, fence: int) -> None:
@@ -251,3 +324,14 @@ class Session:
             self._failure = self._failure or failure
             self._is_stopped |= not isinstance(failure, Refused)
             self._closing.set()
+
+
+def _memory_bytes() -> int:
+    """The resident memory of this process; without /proc, the most that it has had."""
+    try:
+        with open("/proc/self/statm", "rb") as pages:
+            return int(pages.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+    except OSError:
+        import resource  # noqa: PLC0415 - Windows has none
+
+        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)

@@ -15,9 +15,9 @@ _forking = threading.local()
 
 
 @contextmanager
-def signals_to(stop: Callable[[], None]) -> Iterator[None]:
+def signals_to(stop: Callable[[], None], *, second_ends: bool = True) -> Iterator[None]:
     """Only the main thread can set signal handlers. If the program ignores SIGHUP, as under `nohup`, or handles it
-    itself, that stays so.
+    itself, that stays so. With `second_ends`, a second signal goes to the earlier handlers.
     """
     if threading.current_thread() is not threading.main_thread():
         yield
@@ -28,7 +28,8 @@ def signals_to(stop: Callable[[], None]) -> Iterator[None]:
         numbers.append(hangup)
 
     def asked(_number: int, _frame: Any) -> None:
-        _restore()
+        if second_ends:
+            _restore()
         stop()
 
     for number in numbers:

@@ -8,22 +8,25 @@ import asyncio
 import logging
 import os
 import socket
+import threading
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
 
-from quorla import options, sentry, traces
-from quorla.amounts import Duration, to_seconds
+from quorla import options, program, sentry, traces
+from quorla.amounts import Duration, Size, to_seconds, to_size
 from quorla.async_client import AsyncClient
 from quorla.client import Client
+from quorla.errors import Refused
 from quorla.link import LoopLink
 from quorla.middleware import M, Middleware, checked
 from quorla.offer import Offer, add_offer, find_offer
 from quorla.printed import capturing
 from quorla.retries import RetryOn
-from quorla.session import Session
+from quorla.session import Replacement, Session
 from quorla.signals import signals_to
+from quorla.supervisor import Supervisor, SupervisorLink
 from quorla.threads import run_until, running_loop
 
 if TYPE_CHECKING:
@@ -42,7 +45,10 @@ log = logging.getLogger("quorla")
 
 class Worker:
     """Runs functions for a cluster: offer them with `@worker.function`, then call `run`. Without a client, `run` finds
-    the cluster like `Client.from_env`. At most `slots` calls run at once.
+    the cluster like `Client.from_env`. At most `slots` calls run at once in each process.
+
+    With `processes`, `run` starts the program that many times, and replaces a process that dies. With 0, it never
+    starts or replaces one. A process whose resident memory exceeds `memory_max` finishes its calls, and is replaced.
     """
 
     def __init__(
@@ -51,11 +57,21 @@ class Worker:
         slots: int = 4,
         name: str | None = None,
         labels: Mapping[str, str] | None = None,
+        *,
+        processes: int | None = None,
+        memory_max: Size | None = None,
     ) -> None:
+        if processes is not None and processes < 0:
+            raise ValueError(f"processes is {processes}, and must be 0 or more")
         self._client = client
+        self._processes = processes
+        self._memory_max = None if memory_max is None else to_size(memory_max)
         self._opening: dict[str, Any] = {"name": name, "slots": slots, "labels": dict(labels or {})}
         self._is_stopping = False
-        self._stop: Callable[[], object] | None = None
+        self._is_retiring = False
+        self._running: tuple[asyncio.AbstractEventLoop, Session] | None = None
+        self._supervisor: Supervisor | None = None
+        self._supervisor_link: SupervisorLink | None = None
         self._middleware: list[Middleware] = [traces.join_attempt, sentry.report_errors]
         self.offers: dict[str, Offer] = {}
         """Its functions, by name. Of several versions, all but the last are under `name@version`."""
@@ -125,47 +141,137 @@ class Worker:
         by default 30 seconds, or the `kill_grace` of the job that runs this program. After that they are asked to stop,
         and run again elsewhere. A second signal ends the program at once. Raises the error if the cluster refuses the
         worker.
+
+        In the main thread of a program, it replaces a process with a hung call by running the program again.
         """
-        with signals_to(self.stop):
-            if running_loop() is None:
-                self._run_loop(drain)
-            else:
-                # As in a notebook. A thread can't run two loops.
-                with ThreadPoolExecutor(1) as thread:
-                    thread.submit(self._run_loop, drain).result()
+        seconds = _drain(drain)
+        is_main = program.is_main() and running_loop() is None
+        if is_main and (connection := program.take_socket()):
+            self._run_child(connection, seconds)
+        elif is_main and self._processes:
+            self._run_supervisor(self._processes, seconds)
+        elif is_main and self._processes is None and not program.has_other_threads():
+            self._run_first_process(seconds)
+        else:
+            self._warn_of_one_process()
+            with signals_to(self.stop):
+                if running_loop() is None:
+                    self._run_loop(seconds, None)
+                else:
+                    # As in a notebook. A thread can't run two loops.
+                    with ThreadPoolExecutor(1) as thread:
+                        thread.submit(self._run_loop, seconds, None).result()
 
     async def serve(self, drain: Duration | None = None) -> None:
         """As `run`, on the running event loop, which functions can then share with the rest of the program. It handles
         no signals: call `stop` to let calls finish, or cancel it to stop them at once.
         """
-        link = LoopLink((self._client or Client.from_env()).transport)
-        name = self._opening["name"] or f"{socket.gethostname()}-{os.getpid()}"
-        if not self.offers:
-            log.warning("the worker %s offers no function: nothing will ever call it", name)
-        session = Session(link, {**self._opening, "name": name}, self.offers)
-        loop = asyncio.get_running_loop()
-        self._stop = lambda: loop.call_soon_threadsafe(session.stop)
-        try:
-            if not self._is_stopping:
-                with capturing:
-                    await session.run(_drain(drain))
-        finally:
-            self._stop = None
-            self._is_stopping = False
-            await link.close()
+        self._warn_of_one_process()
+        await self._serve(_drain(drain), None)
 
     def stop(self) -> None:
-        """Makes `run` shut down gracefully. Any thread may call it."""
-        self._is_stopping = True
-        if stop := self._stop:
-            with suppress(RuntimeError):  # It has ended meanwhile.
-                stop()
+        """Makes `run` shut down gracefully, with all of its processes. Any thread may call it."""
+        if self._supervisor_link:
+            self._supervisor_link.say("stops")
+        self._stop_here()
 
-    def _run_loop(self, drain: Duration | None) -> None:
+    def _stop_here(self) -> None:
+        self._is_stopping = True
+        if supervisor := self._supervisor:
+            supervisor.stop()
+        self._tell_session(Session.stop)
+
+    def _retire(self) -> None:
+        self._is_retiring = True
+        self._tell_session(Session.retire)
+
+    def _tell_session(self, order: Callable[[Session], None]) -> None:
+        if running := self._running:
+            loop, session = running
+            with suppress(RuntimeError):  # It has ended meanwhile.
+                loop.call_soon_threadsafe(order, session)
+
+    def _warn_of_one_process(self) -> None:
+        if self._processes or self._memory_max:
+            log.warning("`processes` and `memory_max` have no effect here: they need `run` in a program of its own")
+
+    def _run_supervisor(self, processes: int, drain: float) -> None:
+        """Runs the calls only in child processes."""
+        supervisor = self._supervisor = Supervisor(processes, drain, self.stop)
+        try:
+            with signals_to(self.stop):
+                if not self._is_stopping:
+                    supervisor.run()
+        finally:
+            self._supervisor = None
+            self._is_stopping = False
+        if supervisor.failure:
+            raise supervisor.failure
+
+    def _run_child(self, connection: socket.socket, drain: float) -> None:
+        # Ctrl-C reaches it twice: from the terminal, and from its supervisor.
+        with signals_to(self._stop_here, second_ends=False):
+            link = self._supervisor_link = SupervisorLink(connection, self._retire)
+            try:
+                session = self._run_loop(drain, Replacement(lambda _: link.say("retires"), self._memory_max, True))
+            except Refused as error:
+                link.fail(error)
+                raise SystemExit(1) from None
+        if session.has_calls or session.is_retired or self._is_retiring:
+            program.end_now()
+
+    def _run_first_process(self, drain: float) -> None:
+        """Runs the calls in the process that the user has started, which restarts when it must be replaced. Until then,
+        a child process takes the new calls.
+        """
+        supervisor = self._supervisor = Supervisor(0, drain, self.stop)
+        runner = threading.Thread(target=supervisor.run, name="quorla supervisor", daemon=True)
+        runner.start()
+
+        def begin(has_calls: bool) -> None:
+            supervisor.wanted = int(has_calls)
+
+        try:
+            with signals_to(self.stop):
+                session = self._run_loop(drain, Replacement(begin, self._memory_max, "QUORLA_SERVICE" in os.environ))
+        except Exception:
+            supervisor.stop()
+            runner.join()
+            raise
+        finally:
+            self._supervisor = None
+        if session.is_retired and not self._is_stopping:
+            keeper = [session.left_keeper.pid] if session.left_keeper else []
+            program.restart(supervisor.hand_over(runner) + keeper)
+        supervisor.stop()
+        runner.join()
+
+    async def _serve(self, drain: float, replacement: Replacement | None) -> Session:
+        link = LoopLink((self._client or Client.from_env()).transport)
+        name = self._opening["name"] or socket.gethostname()
+        if self._supervisor_link or not self._opening["name"]:
+            name = f"{name}-{os.getpid()}"
+        if not self.offers:
+            log.warning("the worker %s offers no function: nothing will ever call it", name)
+        session = Session(link, {**self._opening, "name": name}, self.offers, replacement)
+        if self._supervisor_link:
+            self._supervisor_link.say("started")
+        self._running = asyncio.get_running_loop(), session
+        try:
+            if not (self._is_stopping or self._is_retiring):
+                with capturing:
+                    await session.run(drain)
+        finally:
+            self._running = None
+            self._is_stopping = False
+            await link.close()
+        return session
+
+    def _run_loop(self, drain: float, replacement: Replacement | None) -> Session:
         # `asyncio.run` would wait without an end for a function that ignores its cancellation.
         loop = asyncio.new_event_loop()
         try:
-            run_until(loop, loop.create_task(self.serve(drain)))
+            return run_until(loop, loop.create_task(self._serve(drain, replacement)))
         finally:
             tasks = {task for task in asyncio.all_tasks(loop) if task.cancel()}
             if tasks:

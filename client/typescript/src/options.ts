@@ -79,13 +79,19 @@ export interface CallOptions extends Omit<Options, "stdin"> {
 const listed = (value: unknown) => [value].flat();
 const bound = (time: Duration | null) => (time === null ? null : toMs(time));
 
+function codes(given: unknown): unknown[] {
+  if (listed(given).some((code) => typeof code === "function"))
+    throw new TypeError("a call can name only codes; give classes to worker.function");
+  return listed(given);
+}
+
 const WORDS: Record<string, [path: string, read?: (value: never) => unknown]> = {
   stdin: ["stdin", toPayload],
   save: ["save", listed],
   attempts: ["retry.attempts_max"],
   backoff: ["retry.backoff.exponential.base_ms", toMs],
   backoffMax: ["retry.backoff.exponential.delay_ms_max", toMs],
-  retryOn: ["retry.retryable_exit_codes", listed],
+  retryOn: ["retry.retryable_exit_codes", codes],
   timeout: ["timeouts.attempt_ms", bound],
   attemptTimeout: ["timeouts.attempt_ms", bound],
   queueTimeout: ["timeouts.queue_ms", bound],

@@ -2,6 +2,7 @@
 
 import { inspect, types } from "node:util";
 import { Failure, JobNotSucceeded } from "../errors.js";
+import type { RetryOn } from "../retries.js";
 import type { CallEnd, JobFailure, Payload } from "../types.js";
 import { encode, InvalidValue } from "../values.js";
 import { cut, exceeds, RESULT_BYTES_MAX } from "../wire.js";
@@ -14,7 +15,7 @@ const CAUSES_MAX = 32;
 
 export type End = Omit<CallEnd, "job" | "fence">;
 
-export function failed(error: unknown): End {
+export function failed(error: unknown, retryOn?: RetryOn): End {
   const own = asFailure(error);
   const failure: JobFailure = {
     ...brief(own),
@@ -36,7 +37,8 @@ export function failed(error: unknown): End {
   const stack = (types.isNativeError(error) && error !== own && error.stack) || own.message;
   // The first line becomes the job's reason, which should not grow with each level of steps.
   const text = error instanceof JobNotSucceeded ? `${own}\n${stack}` : stack;
-  return { outcome: { failed: { code: own.code, message: cut(text, RESULT_BYTES_MAX) } }, failure };
+  const code = retryOn?.codeOf(error, own.code) ?? own.code;
+  return { outcome: { failed: { code, message: cut(text, RESULT_BYTES_MAX) } }, failure };
 }
 
 /** Runs the code of a `job.step`. */

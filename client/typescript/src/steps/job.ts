@@ -351,6 +351,14 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     await this.#runner.spend({ amount: toMoney(amount), on, paid, ...tokens }, paid);
   }
 
+  /**
+   * Whether the job has no attempt left if this one fails. It asks the cluster. Unlike `attempt`, it counts only the
+   * attempts that have failed or timed out.
+   */
+  isLastAttempt(): Promise<boolean> {
+    return this.#runner.isLastAttempt();
+  }
+
   /** Publishes an event. If the function begins again and repeats it, readers get it once. */
   publish(event: string, value?: unknown, { key }: { key?: EventKey } = {}): Promise<EventPublished> {
     const mark = digest([event, encode(value, "value"), ...(key === undefined ? [] : [keyText(key)])]);

@@ -6,6 +6,7 @@ import { BudgetExceeded, JobNotSucceeded, log, OutcomeUnknown, QuorlaError, Refu
 import { attached, type NewJob, resultText, storeResult, valueLimits } from "../files/large.js";
 import { Store } from "../files/store.js";
 import { ANSWER_WITHIN_MS, type Link } from "../link.js";
+import { isLastAttempt } from "../retries.js";
 import { Limit, never, sleep, within } from "../time.js";
 import type * as api from "../types.js";
 import { randomHex, route, toText } from "../wire.js";
@@ -319,6 +320,12 @@ export class Runner {
     const { job, fence } = this.call;
     const path = `${route("jobs", job)}/steps/local`;
     return this.link.ask<api.LocalStepRun>("POST", path, { ...body, fence }).catch(() => undefined);
+  }
+
+  /** Asks the cluster, unless the call says it, as in a cluster in memory. */
+  async isLastAttempt(): Promise<boolean> {
+    const known = (this.call as { is_last_attempt?: boolean }).is_last_attempt;
+    return known ?? isLastAttempt(await asLibrary(() => this.#ask<api.JobView>("GET", route("jobs", this.call.job))));
   }
 
   /** Records an expense. Never settles if the job waits for a budget, or its attempt is over (R96). */

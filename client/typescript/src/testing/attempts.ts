@@ -72,6 +72,7 @@ export class Attempts {
       fence: BigInt(job.fence),
       attempt: job.failedAttempts + 1,
       function: job.function,
+      ...{ is_last_attempt: job.failures + 1 >= (job.request.retry?.attempts_max ?? 1) },
       input: job.stdin,
       state,
       key,

@@ -136,7 +136,7 @@ export class Execution implements Host {
     const { error } = exit;
     if (error instanceof Error && !(error instanceof Failure || error instanceof JobNotSucceeded))
       log.warn(`job ${this.call.job}: the function ${this.call.function} failed: ${error.stack}`);
-    return failed(error);
+    return failed(error, this.offer.retryOn);
   }
 
   async #done(value: unknown, continues?: boolean): Promise<End> {

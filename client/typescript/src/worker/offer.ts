@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
 import { log } from "../errors.js";
 import { type Defaults, defaultFields } from "../options.js";
+import { type CodeOrClass, RetryOn } from "../retries.js";
 import type { Job } from "../steps/job.js";
 import type { FunctionDescription } from "../types.js";
 import { InvalidValue, segment } from "../values.js";
@@ -11,7 +12,9 @@ import { exceeds } from "../wire.js";
 
 const SCHEMA_BYTES_MAX = 32 * 1024;
 
-export interface FunctionOptions extends Defaults {
+export interface FunctionOptions extends Omit<Defaults, "retryOn"> {
+  /** Retry only after these codes, or after errors of these classes. */
+  retryOn?: CodeOrClass | CodeOrClass[];
   version?: string;
   /** For people and assistants. */
   description?: string;
@@ -23,13 +26,16 @@ export interface FunctionOptions extends Defaults {
 export type Handler<V = unknown, R = unknown, S = Record<string, unknown>> = (value: V, job: Job<S>) => R;
 export interface Offer extends Pick<FunctionOptions, "input" | "result"> {
   handler: Handler;
+  retryOn?: RetryOn;
   described: FunctionDescription;
 }
 
 export type Offers = ReadonlyMap<string, Offer>;
 
 export function offerOf(name: string, options: FunctionOptions, handler: Handler): Offer {
-  const { version, description, input, result, ...defaults } = options;
+  const { version, description, input, result, retryOn: given, ...others } = options;
+  const retryOn = given === undefined ? undefined : new RetryOn(given);
+  const defaults = { ...others, retryOn: retryOn?.codes };
   // R72: cached results of a function without a version become invalid when its source changes.
   const source = createHash("sha256").update(String(handler)).digest("hex");
   const schemas = {
@@ -40,6 +46,7 @@ export function offerOf(name: string, options: FunctionOptions, handler: Handler
     handler,
     input,
     result,
+    retryOn,
     described: { name, version, description, source, defaults: defaultFields(defaults), ...schemas },
   };
 }

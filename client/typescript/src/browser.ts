@@ -13,6 +13,7 @@ export {
   type Output,
   type ReadOptions,
   type SearchOptions,
+  type SubmitMiddleware,
   type WaitOptions,
 } from "./client.js";
 export type { Amount, BudgetScope, CostOptions, SpendOptions } from "./costs.js";
@@ -35,6 +36,7 @@ export type { GivenFiles, NewJob } from "./files/large.js";
 export type { Content, FilesVersion, PutOptions, Source } from "./files/methods.js";
 export { File, Files } from "./files/references.js";
 export type { ClientOptions, OpenAiSettings } from "./link.js";
+export type { Next } from "./middleware.js";
 export { type CallOptions, call, type Defaults, job, type Options, type Remote, remote } from "./options.js";
 export type { TeamOptions } from "./teams.js";
 export type * as api from "./types.js";

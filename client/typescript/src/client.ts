@@ -8,6 +8,7 @@ import { attached, type NewJob, resultText, warnOfChanges } from "./files/large.
 import { File } from "./files/references.js";
 import { Store } from "./files/store.js";
 import { type Abortable, ANSWER_WITHIN_MS, type ClientOptions, HttpLink, type Link } from "./link.js";
+import { around, type Next } from "./middleware.js";
 import {
   type Arguments,
   type Called,
@@ -92,11 +93,14 @@ export interface SearchOptions extends Filters {
   /** Matching lines of each job, by default 10. */
   linesMax?: number;
 }
+export type SubmitMiddleware = (jobs: api.JobRequest[], next: Next) => unknown;
 /** A command, or what `job` or `call` has returned. */
 type CommandOrJob = readonly string[] | NewJob;
 
 /** A client of one cluster. It repeats requests at other nodes, and each takes effect once. */
 export class Client extends Erasures {
+  #middleware: SubmitMiddleware[] = [];
+
   constructor(options: ClientOptions | Link) {
     super(new Store("ask" in options ? options : new HttpLink(options)));
   }
@@ -124,6 +128,14 @@ export class Client extends Erasures {
   /** Closes its connections. A program can end without this. */
   close(): void {
     this.link.close();
+  }
+
+  /**
+   * Adds code that runs around each request that submits jobs. It may change these jobs in place, and must await `next`,
+   * which submits them. The first one is the outermost.
+   */
+  middleware(middleware: SubmitMiddleware): void {
+    this.#middleware.push(middleware);
   }
 
   /** Returns the id when the job is on the disks of a majority. */
@@ -155,25 +167,29 @@ export class Client extends Erasures {
 
   /** Submits up to 100 jobs, all or none. One can wait for earlier ones: `after: [{ name: "build" }]`. */
   async submitGraph(graph: Iterable<NewJob>, options: Changing = {}): Promise<string[]> {
-    const jobs = [];
+    const requests = [];
+    const earlier: NewJob["after"][] = [];
     for (const { after = [], ...rest } of graph) {
       const job = await attached(this.store.until(options.signal), {
         ...rest,
         after: after.filter((other) => other.job),
       });
-      jobs.push({ job, after: after.filter((other) => !other.job) });
+      requests.push(job);
+      earlier.push(after.filter((other) => !other.job));
     }
-    return (await this.ask<api.GraphSubmitted>("POST", "/v1/graphs", { jobs }, options)).job_ids;
+    return this.#submitting(requests, async (...sent) => {
+      const jobs = sent.map((job, at) => ({ job, after: earlier[at] }));
+      return (await this.ask<api.GraphSubmitted>("POST", "/v1/graphs", { jobs }, options)).job_ids;
+    });
   }
 
   /** Submits a task for each item or index, which replaces `{}` in the command. */
   async submitArray(each: CommandOrJob, { items, tasks, runningMax, ...options }: ArrayOptions): Promise<string> {
-    const { idempotency_key: idempotencyKey, ...job } = await attached(
-      this.store.until(options.signal),
-      requestOf(each),
-    );
-    const array: api.NewArray = { job, items, tasks, running_max: runningMax };
-    return (await this.ask<api.Submitted>("POST", "/v1/arrays", array, { idempotencyKey, ...options })).job_id;
+    const request = await attached(this.store.until(options.signal), requestOf(each));
+    return this.#submitting([request], async ({ idempotency_key: idempotencyKey, ...job }) => {
+      const array: api.NewArray = { job, items, tasks, running_max: runningMax };
+      return (await this.ask<api.Submitted>("POST", "/v1/arrays", array, { idempotencyKey, ...options })).job_id;
+    });
   }
 
   /** Calls a function and returns its result. Aborting the signal cancels the job; after `timeout`, it continues. */
@@ -190,8 +206,7 @@ export class Client extends Erasures {
     const request = await attached(this.store.until(signal), call(remoteOf(called), value, options));
     signal?.throwIfAborted();
     const until = performance.now() + patience;
-    // The answer after a wait does not say whether the caller's key has led to an earlier job.
-    const waitMs = patience > SHORT_CALL_MS && !request.idempotency_key ? SHORT_CALL_MS : undefined;
+    const waitMs = patience > SHORT_CALL_MS ? SHORT_CALL_MS : undefined;
     const submitted = this.#submit<api.Submitted | api.JobView>(request, undefined, waitMs);
     try {
       const told = await abortable(submitted, signal);
@@ -418,12 +433,20 @@ export class Client extends Erasures {
     }
   }
 
-  #submit<T = api.Submitted>(
-    { idempotency_key: idempotencyKey, ...job }: api.JobRequest,
-    signal?: AbortSignal,
-    waitMs?: number,
-  ): Promise<T> {
-    return this.ask("POST", `/v1/jobs${query({ waitMs })}`, job, { idempotencyKey, signal });
+  #submit<T = api.Submitted>(request: api.JobRequest, signal?: AbortSignal, waitMs?: number): Promise<T> {
+    return this.#submitting([request], ({ idempotency_key: idempotencyKey, ...job }) =>
+      // The answer after a wait does not say whether the caller's key has led to an earlier job.
+      this.ask("POST", `/v1/jobs${query({ waitMs: idempotencyKey ? undefined : waitMs })}`, job, {
+        idempotencyKey,
+        signal,
+      }),
+    );
+  }
+
+  #submitting<T>(given: api.JobRequest[], send: (...jobs: api.JobRequest[]) => Promise<T>): Promise<T> {
+    // The caller's objects stay as they are.
+    const jobs = this.#middleware.length ? given.map((job) => structuredClone(job)) : given;
+    return around<[api.JobRequest[]], T>(this.#middleware, [jobs], () => send(...jobs));
   }
 
   async #result(job: string | api.JobView, until: number, signal?: AbortSignal): Promise<unknown> {

@@ -1,8 +1,9 @@
 // What surrounds the calls of a worker: their retries, and middleware.
 
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { after, type TestContext, test } from "node:test";
-import { type Client, call, Failure, type NewJob, Worker } from "quorla";
+import { Client, call, Failure, type JobNotSucceeded, job, type NewJob, Refused, Worker } from "quorla";
 import { Cluster } from "quorla/testing";
 import { offered, startCluster } from "./harness.js";
 
@@ -67,4 +68,48 @@ test("a function knows its last attempt", async (t) => {
   assert.deepEqual(await answersOf(client, call(fails, true)), [false, false, true]);
   assert.deepEqual(await answersOf(client, call(fails, false, { attempts: 1 })), [true]);
   assert.deepEqual(await answersOf(new Cluster(worker).client, call(fails, false)), [false, false, true]);
+});
+
+test("middleware surrounds each call, and can't hide its error", async (t) => {
+  const worker = new Worker();
+  const current = new AsyncLocalStorage<string>();
+  const events: unknown[] = [];
+  const work = worker.function("work", (value: string) => {
+    events.push(current.getStore());
+    if (value === "fails") throw new Failure("no");
+    return value;
+  });
+  worker.middleware((_, job, next) => current.run(job.function, next).catch((error) => events.push(error.name)));
+  worker.middleware(async (value, _, next) => {
+    if (value === "skips") return;
+    await next();
+    events.push("inner");
+  });
+  await serve(t, worker);
+  assert.equal(await client.call(work, "works"), "works");
+  await assert.rejects(client.call(work, "fails"), ({ failure }: JobNotSucceeded) => failure.message === "no");
+  await assert.rejects(client.call(work, "skips"), /without calling next/);
+  assert.deepEqual(events, ["work", "inner", "work", "Failure", "TypeError"]);
+});
+
+test("middleware surrounds each submit", async () => {
+  const own = new Client({ url: cluster.urls, token: cluster.token });
+  const ends: unknown[] = [];
+  own.middleware(async (jobs, next) => {
+    for (const one of jobs) Object.assign(one.labels ?? {}, { request: "r7" });
+    await next().then(
+      () => ends.push(jobs.length),
+      (error) => ends.push(error.code),
+    );
+  });
+  const one = job(["true"], { labels: { own: "yes" } });
+  const ids = [
+    await own.submit(one),
+    ...(await own.submitGraph([one, one])),
+    await own.submitArray(one, { items: ["a"] }),
+  ];
+  for (const id of ids) assert.deepEqual((await own.info(id)).labels, { own: "yes", request: "r7" });
+  await assert.rejects(own.submit(["true"], { attempts: 0 }), Refused);
+  assert.deepEqual(ends, [1, 2, 1, "invalid_request"]);
+  assert.deepEqual(one.labels, { own: "yes" });
 });

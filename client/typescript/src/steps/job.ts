@@ -88,6 +88,8 @@ export interface Host {
 /** While all open steps must wait, the function is dropped. Later it begins again, and gets their recorded results. */
 export class Job<State = Record<string, unknown>> extends FileMethods {
   readonly id: string;
+  /** The name of the function that it calls. */
+  readonly function: string;
   /**
    * The fencing token, which rises with each attempt. Send it with writes to other systems, and refuse lower ones
    * there.
@@ -115,6 +117,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     this.#runner = runner;
     this.#host = host;
     this.id = given.job;
+    this.function = given.function;
     this.fence = given.fence;
     this.attempt = given.attempt;
     this.key = given.key ?? undefined;

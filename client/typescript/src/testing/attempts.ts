@@ -115,6 +115,8 @@ export class Attempts {
   #offer(job: JobRecord, name: string): Offer {
     const fake = this.#fake(job);
     const real = offerCalled(this.offers, job.request.function);
-    return real && !fake ? real : { described: { name }, ...real, handler: (value) => fake?.next(value) };
+    return real && !fake
+      ? real
+      : { described: { name }, ...real, middleware: [], handler: (value) => fake?.next(value) };
   }
 }

@@ -6,13 +6,13 @@ import { Failure, JobNotSucceeded, log, NotNow, OutcomeUnknown, QuorlaError } fr
 import { readInput, storeResult, valueLimits } from "../files/large.js";
 import { setsIn } from "../files/references.js";
 import type { Link } from "../link.js";
+import { around } from "../middleware.js";
 import { type End, failed, limited } from "../steps/failures.js";
 import { type Host, Job } from "../steps/job.js";
 import { Runner } from "../steps/runner.js";
 import { Printed, scope } from "../steps/scope.js";
 import { type Send, Writes } from "../steps/writes.js";
 import { timeout } from "../time.js";
-import { withParent } from "../traces.js";
 import type { Call, Progress } from "../types.js";
 import { decode, encode, InvalidValue } from "../values.js";
 import { RESULT_BYTES_MAX, toText } from "../wire.js";
@@ -119,11 +119,18 @@ export class Execution implements Host {
     const traceparent = call.traceparent ?? "";
     const { order } = this.#runner;
     const within = { printed: this.printed, traceparent, timers: order.timers, crash: this.#crash.bind(this) };
-    const run = () => scope.run(within, offer.handler, value, new Job(this.#runner, this));
-    try {
-      const result = await withParent(traceparent, run);
+    const job = new Job(this.#runner, this);
+    const run = async () => {
+      const result = await offer.handler(value, job);
       order.check();
-      return { value: result };
+      return result;
+    };
+    try {
+      return {
+        value: await scope.run(within, () =>
+          around<[unknown, Job], unknown>(offer.middleware ?? [], [value, job], run),
+        ),
+      };
     } catch (error) {
       return { error };
     }

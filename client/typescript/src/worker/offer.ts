@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
 import { log } from "../errors.js";
+import type { Next } from "../middleware.js";
 import { type Defaults, defaultFields } from "../options.js";
 import { type CodeOrClass, RetryOn } from "../retries.js";
 import type { Job } from "../steps/job.js";
@@ -24,9 +25,12 @@ export interface FunctionOptions extends Omit<Defaults, "retryOn"> {
   result?: StandardSchemaV1;
 }
 export type Handler<V = unknown, R = unknown, S = Record<string, unknown>> = (value: V, job: Job<S>) => R;
+export type CallMiddleware = (value: unknown, job: Job, next: Next) => unknown;
 export interface Offer extends Pick<FunctionOptions, "input" | "result"> {
   handler: Handler;
   retryOn?: RetryOn;
+  /** That of its worker, which may still add to it. */
+  middleware?: readonly CallMiddleware[];
   described: FunctionDescription;
 }
 

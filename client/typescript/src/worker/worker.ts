@@ -8,7 +8,16 @@ import { log } from "../errors.js";
 import { type Abortable, HttpLink } from "../link.js";
 import type { Remote } from "../options.js";
 import { capture } from "../steps/scope.js";
-import { addOffer, type FunctionOptions, findOffer, type Handler, type Offer, offerOf } from "./offer.js";
+import { withParent } from "../traces.js";
+import {
+  addOffer,
+  type CallMiddleware,
+  type FunctionOptions,
+  findOffer,
+  type Handler,
+  type Offer,
+  offerOf,
+} from "./offer.js";
 import { Session } from "./session.js";
 
 /** The part of a job's grace period that is kept for giving up unfinished calls. */
@@ -37,6 +46,7 @@ interface Serving extends WorkerOptions, Abortable {
 export class Worker {
   /** By name. Of several versions, all but the last are under `name@version`. */
   readonly offers = new Map<string, Offer>();
+  #middleware: CallMiddleware[] = [(_, job, next) => withParent(job.traceparent ?? "", next)];
   #sessions = new Set<Session>();
 
   constructor(private options: WorkerOptions = {}) {}
@@ -64,8 +74,16 @@ export class Worker {
     if (known && known.described.version === options.version)
       throw new TypeError(`the function ${name} is offered twice: give each a version of its own`);
     if (this.#sessions.size) throw new TypeError(`offer the function ${name} before the worker runs`);
-    addOffer(this.offers, offerOf(name, options, handler));
+    addOffer(this.offers, { ...offerOf(name, options, handler), middleware: this.#middleware });
     return { name, version: options.version };
+  }
+
+  /**
+   * Adds code that runs around each attempt of each function. It must await `next`, which runs the function, and rejects
+   * with its error. The first one is the outermost.
+   */
+  middleware(middleware: CallMiddleware): void {
+    this.#middleware.push(middleware);
   }
 
   /** Works until SIGTERM, SIGINT, SIGHUP or `stop`. A second signal ends the program at once. */

@@ -29,6 +29,8 @@ export class Execution implements Host {
   progress?: Progress;
   /** Whether the function was asked to stop before it had returned. */
   isStopped = false;
+  /** Whether the function has not ended within its grace period. */
+  isHung = false;
   #runner: Runner;
   #abort = new AbortController();
   #exit?: Exit;
@@ -77,7 +79,7 @@ export class Execution implements Host {
     return end;
   }
 
-  /** Asks the function to end. JavaScript can't end it by force, so it is only forgotten after the grace period. */
+  /** Asks the function to end. After the grace period, `run` no longer waits for it. */
   stop(graceMs: number): void {
     if (this.#exit || this.isStopped) return;
     this.isStopped = true;
@@ -85,6 +87,7 @@ export class Execution implements Host {
     this.#abort.abort();
     this.#cancelGrace = timeout(graceMs, () => {
       log.warn(`job ${this.call.job}: the function ${this.call.function} ignores job.signal, and may still be running`);
+      this.isHung = true;
       this.#runner.finishing = 0;
       this.#leave("dropped");
     });

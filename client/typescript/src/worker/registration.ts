@@ -32,7 +32,7 @@ export class Registration {
   #next = 0;
   #ended: { end: api.CallEnd; output?: api.CallOutput }[] = [];
   #isReporting = false;
-  #path = `/v1/workers/${this.id}`;
+  readonly path = `/v1/workers/${this.id}`;
 
   constructor(
     private link: HttpLink,
@@ -54,7 +54,7 @@ export class Registration {
 
   /** Asks for orders. Throws `Missed` if the node is lost. */
   async take(): Promise<api.WorkPage> {
-    const ask = (timeout_ms: number) => this.#page(`${this.#path}/work`, { after: this.#next, timeout_ms });
+    const ask = (timeout_ms: number) => this.#page(`${this.path}/work`, { after: this.#next, timeout_ms });
     try {
       return await ask(WORK_WAIT_MS);
     } catch (error) {
@@ -92,7 +92,7 @@ export class Registration {
     const first = nodes.indexOf(this.node) + Number(this.isGone);
     for (let tries = 0; ; tries++) {
       try {
-        return await this.#send(`${this.#path}/reports`, report, nodes[(first + tries) % nodes.length]);
+        return await this.#send(`${this.path}/reports`, report, nodes[(first + tries) % nodes.length]);
       } catch (error) {
         const missed = Missed.only(error);
         if (missed.code === "http_413" && report.ends?.some((end) => end.state))
@@ -107,7 +107,7 @@ export class Registration {
   /** Sends a report without retries. */
   tell(what: "output" | "reports" | "writes", body: object): Promise<boolean> {
     const options = { within: NODE_PATIENCE_MS, signal: this.signal };
-    return this.link.once(this.node, "POST", `${this.#path}/${what}`, body, options).then(
+    return this.link.once(this.node, "POST", `${this.path}/${what}`, body, options).then(
       () => true,
       () => false,
     );
@@ -123,7 +123,7 @@ export class Registration {
   async close(): Promise<void> {
     for (let tries = 0; !this.isGone; tries++) {
       try {
-        return await this.link.once(this.node, "DELETE", this.#path, undefined, { signal: this.signal });
+        return await this.link.once(this.node, "DELETE", this.path, undefined, { signal: this.signal });
       } catch (error) {
         if (Missed.only(error).outcome === "refused") return;
         await sleep(backoff(tries));

@@ -19,13 +19,33 @@ const TICK_MS = 250;
 const PROGRESS_PAUSE_MS = 1000;
 const EMPTY_PAUSE_MS = 50;
 /** The grace period of a function that the worker itself asks to stop. */
-const GRACE_MS = 1000;
+const OWN_GRACE_MS = 1000;
+/** That before its process is replaced, if the order to stop it names no time. */
+export const GRACE_MS = 10_000;
 const LAST_REPORTS_MS = 5000;
 
 export interface Opening {
   name: string;
   slots: number;
   labels: Record<string, string>;
+}
+/** A call that runs, as its supervisor knows it. */
+export interface Held {
+  node: string;
+  /** That of its registration. */
+  path: string;
+  job: string;
+  fence: string;
+  /** The end of its grace period, once it was told to stop. */
+  overdue?: number;
+  printed?: { text: string; bytes_omitted: number };
+}
+/** How the process of a worker is replaced. */
+export interface Replacement {
+  memoryMax?: number;
+  note(calls: Held[]): void;
+  /** Called when it takes no more calls. */
+  begin(): void;
 }
 interface HeldCall {
   registration: Registration;
@@ -34,13 +54,20 @@ interface HeldCall {
 interface Running extends HeldCall {
   execution: Execution;
   isOrderedToStop?: boolean;
+  overdue?: number;
 }
 
 export class Session {
+  /** Whether it takes no more calls, so that its process can be replaced. */
+  isRetiring = false;
   #registrations = new Set<Registration>();
   #waiting = new Map<bigint, HeldCall>();
   #running = new Map<bigint, Running>();
+  /** They are reported only when this process has ended. */
+  #hung: Running[] = [];
+  #hasHadCalls = false;
   #tasks = 0;
+  #reports = 0;
   #changes = new Changes();
   #keeper = new MessageChannel();
   #over = new AbortController();
@@ -51,6 +78,7 @@ export class Session {
     private link: HttpLink,
     private opening: Opening,
     private offers: ReadonlyMap<string, Offer>,
+    private replacement?: Replacement,
   ) {
     setMaxListeners(0, this.#over.signal);
   }
@@ -63,6 +91,7 @@ export class Session {
       setInterval(() => this.#tick(), TICK_MS),
       setInterval(() => this.#tellProgress(), PROGRESS_PAUSE_MS),
     ];
+    this.#tick();
     this.#spawn(this.#serve());
     await this.#changes.until(() => this.#isClosing);
     for (const registration of this.#registrations) this.#leave(registration);
@@ -73,10 +102,11 @@ export class Session {
       drainMs,
       this.#changes.until(() => !this.#running.size),
     );
-    for (const { execution } of this.#running.values()) execution.stop(GRACE_MS);
+    for (const { execution } of this.#running.values()) execution.stop(OWN_GRACE_MS);
+    // A registration ends only after its hung calls.
     await within(
       LAST_REPORTS_MS,
-      this.#changes.until(() => !this.#tasks),
+      this.#changes.until(() => !(this.#hung.length ? this.#running.size + this.#reports : this.#tasks)),
     );
     const failure = this.#failure;
     this.#over.abort();
@@ -90,8 +120,26 @@ export class Session {
     this.#changes.notify();
   }
 
+  /** Takes no more calls. `run` ends when only hung calls are left, however long the others take. */
+  retire(): void {
+    if (!this.isRetiring) this.replacement?.begin();
+    this.isRetiring = true;
+    this.#changes.notify();
+  }
+
+  held(): Held[] {
+    return [...this.#running.values(), ...this.#hung].map(({ registration, call, execution, overdue }) => ({
+      node: registration.node,
+      path: registration.path,
+      job: call.job,
+      fence: String(call.fence),
+      overdue,
+      printed: execution.isHung ? execution.printed.told() : undefined,
+    }));
+  }
+
   get #isClosing(): boolean {
-    return this.#isStopped || this.#failure !== undefined;
+    return this.#isStopped || this.isRetiring || this.#failure !== undefined;
   }
 
   /** If a task fails, the whole worker ends. */
@@ -180,8 +228,14 @@ export class Session {
     this.#keeper.port1.postMessage(Array.from(this.#registrations, ({ id, node }) => ({ id, node })) satisfies Beat);
     const time = this.#now();
     for (const { registration, execution } of this.#running.values())
-      if (time >= registration.notice) execution.stop(GRACE_MS);
+      if (time >= registration.notice) execution.stop(OWN_GRACE_MS);
     this.#startCalls();
+    this.replacement?.note(this.held());
+    // A program that is too large from its start would otherwise never do any work.
+    const most = this.#hasHadCalls && !this.#isClosing && this.replacement?.memoryMax;
+    if (!most || process.memoryUsage.rss() <= most) return;
+    log.warn(`process ${process.pid} of the worker uses more than ${most} bytes, so it is replaced`);
+    this.retire();
   }
 
   #tellProgress(): void {
@@ -211,7 +265,9 @@ export class Session {
     if (held) this.#end(held, GIVEN_UP);
     if (!running) return;
     running.isOrderedToStop = !running.execution.isStopped || running.isOrderedToStop;
-    running.execution.stop(graceMs);
+    const grace = this.replacement ? graceMs || GRACE_MS : graceMs;
+    running.overdue ??= now() + grace;
+    running.execution.stop(grace);
   }
 
   async #call({ registration, call }: HeldCall, offer: Offer): Promise<void> {
@@ -220,8 +276,15 @@ export class Session {
     const running: Running = { registration, call, execution };
     this.#waiting.delete(fence);
     this.#running.set(fence, running);
+    this.#hasHadCalls = true;
+    this.replacement?.note(this.held());
     const since = performance.now();
     const end = await execution.run();
+    if (execution.isHung && this.replacement) {
+      this.#running.delete(fence);
+      this.#hung.push({ ...running, overdue: now() });
+      return this.retire();
+    }
     // A function that the worker has asked to stop may have done half of its work, whatever it returns.
     const counts = this.#now() < registration.leaseEnds && (running.isOrderedToStop || !execution.isStopped);
     this.#end(running, { ...(counts ? end : GIVEN_UP), wall_ms: Math.round(performance.now() - since) });
@@ -232,6 +295,8 @@ export class Session {
     const printed = this.#running.get(fence)?.execution.printed.told();
     this.#waiting.delete(fence);
     this.#running.delete(fence);
-    this.#spawn(registration.report({ ...end, job, fence }, printed && { ...printed, job, fence }));
+    this.#reports++;
+    const reported = registration.report({ ...end, job, fence }, printed && { ...printed, job, fence });
+    this.#spawn(reported.finally(() => this.#reports--));
   }
 }

@@ -1,14 +1,16 @@
 // A worker: a program that runs functions for a cluster.
 
 import { hostname } from "node:os";
+import { isMainThread } from "node:worker_threads";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import { type Duration, toMs } from "../amounts.js";
+import { type Duration, type Size, toMs, toSize } from "../amounts.js";
 import { Client } from "../client.js";
 import { log } from "../errors.js";
 import { type Abortable, HttpLink } from "../link.js";
 import type { Remote } from "../options.js";
 import { capture } from "../steps/scope.js";
 import { withParent } from "../traces.js";
+import { replacementOf, runAsChild, say, takeChildRole } from "./child.js";
 import {
   addOffer,
   type CallMiddleware,
@@ -19,6 +21,7 @@ import {
   offerOf,
 } from "./offer.js";
 import { Session } from "./session.js";
+import { Supervisor } from "./supervisor.js";
 
 /** The part of a job's grace period that is kept for giving up unfinished calls. */
 const LAST_REPORTS_MS = 2000;
@@ -29,11 +32,18 @@ type Memory = Record<string, unknown>;
 export interface WorkerOptions {
   /** Default: `Client.fromEnv()`, when the worker starts. */
   client?: Client;
-  /** Calls at once: 4 by default, up to 160. */
+  /** Calls at once in each process: 4 by default, up to 160. */
   slots?: number;
   name?: string;
   /** Its labels, which the constraints of calls are matched against. */
   labels?: Record<string, string>;
+  /**
+   * `run` starts the program this many times, and replaces a process that dies, or whose call outlives its grace period.
+   * Default: calls run in this process, where none can be ended.
+   */
+  processes?: number;
+  /** With `processes`: one whose resident memory exceeds this finishes its calls, and is replaced. */
+  memoryMax?: Size;
 }
 interface Serving extends WorkerOptions, Abortable {
   /**
@@ -47,7 +57,8 @@ export class Worker {
   /** By name. Of several versions, all but the last are under `name@version`. */
   readonly offers = new Map<string, Offer>();
   #middleware: CallMiddleware[] = [(_, job, next) => withParent(job.traceparent ?? "", next)];
-  #sessions = new Set<Session>();
+  #sessions = new Set<Session | Supervisor>();
+  #isChild = false;
 
   constructor(private options: WorkerOptions = {}) {}
 
@@ -87,48 +98,84 @@ export class Worker {
   }
 
   /** Works until SIGTERM, SIGINT, SIGHUP or `stop`. A second signal ends the program at once. */
-  async run(options?: Serving): Promise<void> {
-    const stop = () => {
+  async run(options: Serving = {}): Promise<void> {
+    const { processes, memoryMax } = { ...this.options, ...options };
+    if (processes !== undefined && !(Number.isInteger(processes) && processes >= 0))
+      throw new TypeError(`processes is ${processes}, and must be a whole number from 0 on`);
+    if (memoryMax !== undefined && !processes) throw new TypeError("memoryMax needs the option processes");
+    const role = !processes || !canRunAgain() ? "alone" : takeChildRole() ? "child" : "supervisor";
+    const forget = () => {
       for (const signal of SIGNALS) process.off(signal, stop);
-      this.stop();
+    };
+    const stop = () => {
+      // Ctrl-C reaches a child twice: from the terminal, and from its supervisor.
+      if (role !== "child") forget();
+      this.#stopHere();
     };
     for (const signal of SIGNALS) process.on(signal, stop);
-    await this.serve(options).finally(stop);
+    this.#isChild = role === "child";
+    await this.#serve(options, role).finally(() => {
+      forget();
+      this.#stopHere();
+    });
   }
 
-  /** Like `run`, but leaves the signals of the process alone. Throws if the cluster refuses the worker. */
-  async serve(options: Serving = {}): Promise<void> {
-    const {
-      client = Client.fromEnv(),
-      name = `${hostname()}-${process.pid}`,
-      slots = 4,
-      labels = {},
-      drain,
-      signal,
-    } = { ...this.options, ...options };
+  /** Like `run`, but leaves the signals of the process alone, and starts no other. Throws if the cluster refuses the worker. */
+  serve(options: Serving = {}): Promise<void> {
+    return this.#serve(options, "alone");
+  }
+
+  /** Lets `run` end after the running calls, in all of its processes. */
+  stop(): void {
+    if (this.#isChild) void say({ stops: true });
+    this.#stopHere();
+  }
+
+  #stopHere(): void {
+    for (const session of this.#sessions) session.stop();
+  }
+
+  async #serve(options: Serving, role: "alone" | "supervisor" | "child"): Promise<void> {
+    const given = { ...this.options, ...options };
+    const { client = Client.fromEnv(), slots = 4, labels = {}, processes = 0, drain, signal } = given;
+    const name = given.name && role !== "child" ? given.name : `${given.name ?? hostname()}-${process.pid}`;
     if (!(client.link instanceof HttpLink))
       throw new TypeError("a cluster in memory runs the functions itself: pass the worker to it");
     if (signal?.aborted) return;
     if (!this.offers.size) log.warn(`the worker ${name} offers no function`);
+    if (processes && role === "alone")
+      log.warn("`processes` has no effect here: it needs `run` in a program of its own");
+    const memoryMax = given.memoryMax === undefined ? undefined : toSize(given.memoryMax);
     const link = new HttpLink(client.link.options);
-    const session = new Session(link, { name, slots, labels }, this.offers);
-    const stop = () => session.stop();
+    const session =
+      role === "supervisor"
+        ? new Supervisor(link, processes)
+        : new Session(
+            link,
+            { name, slots, labels },
+            this.offers,
+            role === "child" ? replacementOf(memoryMax) : undefined,
+          );
+    const stop = () => (role === "child" ? this.stop() : session.stop());
     capture();
     this.#sessions.add(session);
     signal?.addEventListener("abort", stop);
     try {
-      await session.run(drainMs(drain));
+      await (role === "child" && session instanceof Session
+        ? runAsChild(session, drainMs(drain))
+        : session.run(drainMs(drain)));
     } finally {
       signal?.removeEventListener("abort", stop);
       this.#sessions.delete(session);
       link.close();
     }
   }
+}
 
-  /** Lets `run` end after the running calls. */
-  stop(): void {
-    for (const session of this.#sessions) session.stop();
-  }
+/** False in a thread, a shell or a test. */
+function canRunAgain(): boolean {
+  const { NODE_TEST_CONTEXT, NODE_ENV } = process.env;
+  return isMainThread && Boolean(process.argv[1]) && !NODE_TEST_CONTEXT && NODE_ENV !== "test";
 }
 
 function drainMs(asked?: Duration): number {

@@ -11,7 +11,7 @@ import { scope } from "./steps/scope.js";
 export * from "./browser.js";
 export type { AskOptions, Job, ReceiveOptions, RunOptions, RunResult, StepOptions } from "./steps/job.js";
 export type { Racer } from "./steps/races.js";
-export type { CallMiddleware, FunctionOptions } from "./worker/offer.js";
+export type { CallMiddleware, FunctionOptions, OfferOptions } from "./worker/offer.js";
 export { Worker, type WorkerOptions } from "./worker/worker.js";
 
 Object.assign(platform, {

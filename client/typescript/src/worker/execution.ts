@@ -123,16 +123,15 @@ export class Execution implements Host {
     const { order } = this.#runner;
     const within = { printed: this.printed, traceparent, timers: order.timers, crash: this.#crash.bind(this) };
     const job = new Job(this.#runner, this);
+    const { handler, middleware = [] } = offer;
     const run = async () => {
-      const result = await offer.handler(value, job);
+      const result = await handler(value, job);
       order.check();
       return result;
     };
     try {
       return {
-        value: await scope.run(within, () =>
-          around<[unknown, Job], unknown>(offer.middleware ?? [], [value, job], run),
-        ),
+        value: await scope.run(within, () => around<[unknown, Job], unknown>(middleware, [value, job], run)),
       };
     } catch (error) {
       return { error };

@@ -13,9 +13,7 @@ import { exceeds } from "../wire.js";
 
 const SCHEMA_BYTES_MAX = 32 * 1024;
 
-export interface FunctionOptions extends Omit<Defaults, "retryOn"> {
-  /** Retry only after these codes, or after errors of these classes. */
-  retryOn?: CodeOrClass | CodeOrClass[];
+export interface FunctionOptions extends Defaults {
   version?: string;
   /** For people and assistants. */
   description?: string;
@@ -23,6 +21,11 @@ export interface FunctionOptions extends Omit<Defaults, "retryOn"> {
   input?: StandardSchemaV1;
   /** Checks the result, which stays as it is. */
   result?: StandardSchemaV1;
+}
+/** What `worker.function` takes. Classes are known only in its process, so they are no option of a call. */
+export interface OfferOptions extends Omit<FunctionOptions, "retryOn"> {
+  /** Retry only after these codes, or after errors of these classes. */
+  retryOn?: CodeOrClass | CodeOrClass[];
 }
 export type Handler<V = unknown, R = unknown, S = Record<string, unknown>> = (value: V, job: Job<S>) => R;
 export type CallMiddleware = (value: unknown, job: Job, next: Next) => unknown;
@@ -36,7 +39,7 @@ export interface Offer extends Pick<FunctionOptions, "input" | "result"> {
 
 export type Offers = ReadonlyMap<string, Offer>;
 
-export function offerOf(name: string, options: FunctionOptions, handler: Handler): Offer {
+export function offerOf(name: string, options: OfferOptions, handler: Handler): Offer {
   const { version, description, input, result, retryOn: given, ...others } = options;
   const retryOn = given === undefined ? undefined : new RetryOn(given);
   const defaults = { ...others, retryOn: retryOn?.codes };

@@ -14,10 +14,10 @@ import { replacementOf, runAsChild, say, takeChildRole } from "./child.js";
 import {
   addOffer,
   type CallMiddleware,
-  type FunctionOptions,
   findOffer,
   type Handler,
   type Offer,
+  type OfferOptions,
   offerOf,
 } from "./offer.js";
 import { Session } from "./session.js";
@@ -69,15 +69,15 @@ export class Worker {
   function<V, R, S = Memory>(name: string, handler: Handler<V, R, S>): Remote<V, Awaited<R>>;
   function<I, V, R, S = Memory>(
     name: string,
-    options: Omit<FunctionOptions, "input"> & { input: StandardSchemaV1<I, V> },
+    options: Omit<OfferOptions, "input"> & { input: StandardSchemaV1<I, V> },
     handler: Handler<NoInfer<V>, R, S>,
   ): Remote<I, Awaited<R>>;
   function<V, R, S = Memory>(
     name: string,
-    options: FunctionOptions & { input?: undefined },
+    options: OfferOptions & { input?: undefined },
     handler: Handler<V, R, S>,
   ): Remote<V, Awaited<R>>;
-  function(name: string, second: FunctionOptions | Handler, third?: Handler): Remote {
+  function(name: string, second: OfferOptions | Handler, third?: Handler): Remote {
     const [options, handler] = typeof second === "function" ? [{}, second] : [second, third];
     if (typeof name !== "string" || typeof handler !== "function")
       throw new TypeError("worker.function takes a name, optional options, and a function");

@@ -9,7 +9,7 @@ import threading
 from functools import partial
 from typing import Any
 
-from quorla import failures, traces, values
+from quorla import failures, values
 from quorla.async_job import AsyncJob
 from quorla.calls import GIVEN_UP
 from quorla.context import Say
@@ -17,11 +17,12 @@ from quorla.errors import Failure, NotNow, OutcomeUnknown, QuorlaError, Waits
 from quorla.files import File, large
 from quorla.functions import Job
 from quorla.link import Link
+from quorla.middleware import Around
 from quorla.offer import Offer
 from quorla.payload import to_bytes
 from quorla.printed import Printed
 from quorla.steps import START, last_place
-from quorla.threads import in_thread
+from quorla.threads import in_function_thread
 from quorla.timers import own_timers
 from quorla.waiting import WaitsInTask
 from quorla.writes import Send, Writes
@@ -101,7 +102,8 @@ class Execution:
             raise failures.unfit("read the input", unread) from None
         if self.is_stopped:
             raise Waits
-        result, error = await (self._in_task(value) if self._offer.is_async else in_thread(self._in_thread, value))
+        running = self._in_task(value) if self._offer.is_async else in_function_thread(self._in_thread, value)
+        result, error = await running
         own_timers.set(None)
         self._has_returned = True
         job._runner.close()
@@ -116,7 +118,7 @@ class Execution:
         if not isinstance(error, Failure):
             trace = type(error), error, failures.own_trace(error)
             log.warning("job %s: the function %s failed", job.id, self._offer.name, exc_info=trace)
-        return failures.failed(error)
+        return failures.failed(error, self._offer.retry_on)
 
     async def _in_task(self, value: Any) -> tuple[Any, BaseException | None]:
         self._waiting.main = asyncio.current_task()
@@ -125,9 +127,9 @@ class Execution:
         order = self._job._runner.order
         order.begin(is_on=self._job._runner.has_order)
         try:
-            with self.printed, traces.ParentSpan(self._job.traceparent):
+            with self.printed, Around(self._offer.middleware, value, self._job):
                 result = await self._offer.function(value, self._job)
-            order.check()
+                order.check()
             return result, None
         except GeneratorExit:
             raise
@@ -138,7 +140,7 @@ class Execution:
         assert isinstance(self._job, Job)
         self._job._thread = threading.current_thread()
         try:
-            with self.printed, traces.ParentSpan(self._job.traceparent):
+            with self.printed, Around(self._offer.middleware, value, self._job):
                 return self._offer.function(value, self._job), None
         except BaseException as error:
             return None, error

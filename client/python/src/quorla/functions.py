@@ -1,4 +1,4 @@
-"""The job of a plain function. The function has a thread of its own, and its steps run on the worker's event loop."""
+"""The job of a plain function. The function runs in a thread, and its steps run on the worker's event loop."""
 
 from __future__ import annotations
 
@@ -250,6 +250,12 @@ class Job(Steps, FileMethods):
         """
         expense = self._expense(amount, on, paid, input_tokens=input_tokens, output_tokens=output_tokens)
         self._on_loop([], lambda: self._runner.spend(expense))
+
+    def is_last_attempt(self) -> bool:
+        """Whether the job has no attempt left if this one fails. It asks the cluster. Unlike `attempt`, it counts only
+        the attempts that have failed or timed out.
+        """
+        return self._on_loop([], self._runner.is_last_attempt)
 
     def publish(self, event: str, value: Any = None, *, key: EventKey | None = None) -> EventPublished:
         """Publishes an event with this value, for its readers and the jobs that wait for it with this `key`. It does

@@ -5,14 +5,16 @@ from __future__ import annotations
 import hashlib
 import inspect
 import logging
-from collections.abc import Coroutine, Mapping
+from collections.abc import Coroutine, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, is_dataclass
+from dataclasses import dataclass, field, is_dataclass
 from functools import cached_property
 from typing import Any, Callable, TypeVar, Union
 
 from quorla import values
+from quorla.middleware import Middleware
 from quorla.payload import cut, to_json
+from quorla.retries import RetryOn
 
 DESCRIPTION_BYTES_MAX = 4096
 SCHEMA_BYTES_MAX = 32 * 1024
@@ -45,6 +47,9 @@ class Offer:
     typed: bool | None
     about: str | None
     defaults: dict[str, Any]
+    retry_on: RetryOn = field(default_factory=RetryOn)
+    middleware: Sequence[Middleware] = ()
+    """That of its worker, which may still add to it."""
 
     def __post_init__(self) -> None:
         function = self.function

@@ -89,6 +89,8 @@ export interface Host {
 /** While all open steps must wait, the function is dropped. Later it begins again, and gets their recorded results. */
 export class Job<State = Record<string, unknown>> extends FileMethods {
   readonly id: string;
+  /** The name of the function that it calls. */
+  readonly function: string;
   /**
    * The fencing token, which rises with each attempt. Send it with writes to other systems, and refuse lower ones
    * there.
@@ -117,6 +119,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     this.#host = host;
     journals.set(this, runner.order.journal);
     this.id = given.job;
+    this.function = given.function;
     this.fence = given.fence;
     this.attempt = given.attempt;
     this.key = given.key ?? undefined;
@@ -351,6 +354,14 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     for (const name in unknown) throw new TypeError(`job.spend has no option ${name}`);
     const tokens = { input_tokens: inputTokens, output_tokens: outputTokens };
     await this.#runner.spend({ amount: toMoney(amount), on, paid, ...tokens }, paid);
+  }
+
+  /**
+   * Whether the job has no attempt left if this one fails. It asks the cluster. Unlike `attempt`, it counts only the
+   * attempts that have failed or timed out.
+   */
+  isLastAttempt(): Promise<boolean> {
+    return this.#runner.isLastAttempt();
   }
 
   /** Publishes an event. If the function begins again and repeats it, readers get it once. */

@@ -72,6 +72,7 @@ export class Attempts {
       fence: BigInt(job.fence),
       attempt: job.failedAttempts + 1,
       function: job.function,
+      ...{ is_last_attempt: job.failures + 1 >= (job.request.retry?.attempts_max ?? 1) },
       input: job.stdin,
       state,
       key,
@@ -114,6 +115,8 @@ export class Attempts {
   #offer(job: JobRecord, name: string): Offer {
     const fake = this.#fake(job);
     const real = offerCalled(this.offers, job.request.function);
-    return real && !fake ? real : { described: { name }, ...real, handler: (value) => fake?.next(value) };
+    return real && !fake
+      ? real
+      : { described: { name }, ...real, middleware: [], handler: (value) => fake?.next(value) };
   }
 }

@@ -6,13 +6,13 @@ import { Failure, JobNotSucceeded, log, NotNow, OutcomeUnknown, QuorlaError } fr
 import { readInput, storeResult, valueLimits } from "../files/large.js";
 import { setsIn } from "../files/references.js";
 import type { Link } from "../link.js";
+import { around } from "../middleware.js";
 import { type End, failed, limited } from "../steps/failures.js";
 import { type Host, Job } from "../steps/job.js";
 import { Runner } from "../steps/runner.js";
 import { Printed, scope } from "../steps/scope.js";
 import { type Send, Writes } from "../steps/writes.js";
 import { timeout } from "../time.js";
-import { withParent } from "../traces.js";
 import type { Call, Progress } from "../types.js";
 import { decode, encode, InvalidValue } from "../values.js";
 import { RESULT_BYTES_MAX, toText } from "../wire.js";
@@ -29,6 +29,8 @@ export class Execution implements Host {
   progress?: Progress;
   /** Whether the function was asked to stop before it had returned. */
   isStopped = false;
+  /** Whether the function has not ended within its grace period. */
+  isHung = false;
   #runner: Runner;
   #abort = new AbortController();
   #exit?: Exit;
@@ -77,7 +79,7 @@ export class Execution implements Host {
     return end;
   }
 
-  /** Asks the function to end. JavaScript can't end it by force, so it is only forgotten after the grace period. */
+  /** Asks the function to end. After the grace period, `run` no longer waits for it. */
   stop(graceMs: number): void {
     if (this.#exit || this.isStopped) return;
     this.isStopped = true;
@@ -85,6 +87,7 @@ export class Execution implements Host {
     this.#abort.abort();
     this.#cancelGrace = timeout(graceMs, () => {
       log.warn(`job ${this.call.job}: the function ${this.call.function} ignores job.signal, and may still be running`);
+      this.isHung = true;
       this.#runner.finishing = 0;
       this.#leave("dropped");
     });
@@ -119,11 +122,17 @@ export class Execution implements Host {
     const traceparent = call.traceparent ?? "";
     const { order } = this.#runner;
     const within = { printed: this.printed, traceparent, timers: order.timers, crash: this.#crash.bind(this) };
-    const run = () => scope.run(within, offer.handler, value, new Job(this.#runner, this));
-    try {
-      const result = await withParent(traceparent, run);
+    const job = new Job(this.#runner, this);
+    const { handler, middleware = [] } = offer;
+    const run = async () => {
+      const result = await handler(value, job);
       order.check();
-      return { value: result };
+      return result;
+    };
+    try {
+      return {
+        value: await scope.run(within, () => around<[unknown, Job], unknown>(middleware, [value, job], run)),
+      };
     } catch (error) {
       return { error };
     }
@@ -136,7 +145,7 @@ export class Execution implements Host {
     const { error } = exit;
     if (error instanceof Error && !(error instanceof Failure || error instanceof JobNotSucceeded))
       log.warn(`job ${this.call.job}: the function ${this.call.function} failed: ${error.stack}`);
-    return failed(error);
+    return failed(error, this.offer.retryOn);
   }
 
   async #done(value: unknown, continues?: boolean): Promise<End> {

@@ -3,7 +3,9 @@
 import { createHash } from "node:crypto";
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
 import { log } from "../errors.js";
+import type { Next } from "../middleware.js";
 import { type Defaults, defaultFields } from "../options.js";
+import { type CodeOrClass, RetryOn } from "../retries.js";
 import type { Job } from "../steps/job.js";
 import type { FunctionDescription } from "../types.js";
 import { InvalidValue, segment } from "../values.js";
@@ -20,16 +22,27 @@ export interface FunctionOptions extends Defaults {
   /** Checks the result, which stays as it is. */
   result?: StandardSchemaV1;
 }
+/** What `worker.function` takes. Classes are known only in its process, so they are no option of a call. */
+export interface OfferOptions extends Omit<FunctionOptions, "retryOn"> {
+  /** Retry only after these codes, or after errors of these classes. */
+  retryOn?: CodeOrClass | CodeOrClass[];
+}
 export type Handler<V = unknown, R = unknown, S = Record<string, unknown>> = (value: V, job: Job<S>) => R;
+export type CallMiddleware = (value: unknown, job: Job, next: Next) => unknown;
 export interface Offer extends Pick<FunctionOptions, "input" | "result"> {
   handler: Handler;
+  retryOn?: RetryOn;
+  /** That of its worker, which may still add to it. */
+  middleware?: readonly CallMiddleware[];
   described: FunctionDescription;
 }
 
 export type Offers = ReadonlyMap<string, Offer>;
 
-export function offerOf(name: string, options: FunctionOptions, handler: Handler): Offer {
-  const { version, description, input, result, ...defaults } = options;
+export function offerOf(name: string, options: OfferOptions, handler: Handler): Offer {
+  const { version, description, input, result, retryOn: given, ...others } = options;
+  const retryOn = given === undefined ? undefined : new RetryOn(given);
+  const defaults = { ...others, retryOn: retryOn?.codes };
   // R72: cached results of a function without a version become invalid when its source changes.
   const source = createHash("sha256").update(String(handler)).digest("hex");
   const schemas = {
@@ -40,6 +53,7 @@ export function offerOf(name: string, options: FunctionOptions, handler: Handler
     handler,
     input,
     result,
+    retryOn,
     described: { name, version, description, source, defaults: defaultFields(defaults), ...schemas },
   };
 }

@@ -12,7 +12,6 @@ use quorla_ledger::{
     reply,
 };
 use quorla_node_base::{clock::SystemClock, identity::KeyId};
-use quorla_node_network::replica::members_seen;
 
 use crate::{
     cluster::ClusterAnswers,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorla_api::{ErrorBody, JobId, JobView, ReadLevel, words::shell_words};
+use quorla_api::{ErrorBody, JobId, ReadLevel, words::shell_words};
 use quorla_ledger::{
     command::{RequestStep, StepKind},
     record::JobRecord,
@@ -42,11 +42,6 @@ impl StepAnswers {
         }
         refusal(attempt, step, &asked.name, &found)
     }
-}
-
-/// The same for a step that differs only in its key.
-pub(super) fn in_key(attempt: &str, step: &JobView, was: Option<&str>, is: Option<&str>) -> ErrorBody {
-    refusal(attempt, step.id, &step.name, &Vec::from_iter(changed("the key", &quoted(was), &quoted(is))))
 }
 
 fn refusal(attempt: &str, step: JobId, name: &str, differences: &[String]) -> ErrorBody {

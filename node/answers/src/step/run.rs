@@ -74,7 +74,6 @@ impl StepAnswers {
         let spec = self.step_spec(attempt, question.is_none().then_some(giver), job).await?;
         let undo = self.undo_of(attempt, giver, undo, &spec, spec.demand.calls_function()).await?;
         let terms = Some(Box::new(StepTerms { digest, fingerprint, kind, undo, keeps_failure }));
-        let key = spec.key.clone();
         let attempt_of = Requester { job: requester, fence: Fence(fence) };
         let asked = RequestStep {
             request: scope.traced_request(step_id, None, parent),
@@ -92,11 +91,6 @@ impl StepAnswers {
         // R61: a clean-up step is only recorded now.
         let timeout_ms = if when.is_some() { 0 } else { timeout_ms };
         let (applied_index, run) = self.follow_step(scope, attempt, job, applied_index, timeout_ms).await?;
-        // Without terms, the ledger does not compare keys.
-        let recorded_key = run.job.terms.as_ref().map(|terms| &terms.key).filter(|recorded| **recorded != key);
-        if let Some(recorded) = recorded_key.filter(|_| !has_terms) {
-            return Err(super::differs::in_key(attempt, &run.job, recorded.as_deref(), key.as_deref()));
-        }
         Ok((applied_index, StepRun { must_wait: run.must_wait && when.is_none(), replayed: job != step_id, ..run }))
     }
 

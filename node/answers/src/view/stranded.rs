@@ -18,7 +18,7 @@ const RETURN_GRACE: Millis = Millis(5_000);
 
 impl JobViews {
     /// Why a running job makes no progress, if gossip has lost its node, or the node that its worker is connected to.
-    pub(super) fn why_stranded(&self, record: &JobRecord) -> Option<String> {
+    pub(crate) fn why_stranded(&self, record: &JobRecord) -> Option<String> {
         let JobState::Running(placed) = &record.state else { return None };
         let (name, key) = self.ledger.inspect(|ledger| {
             let place = ledger.node(placed.node)?;

@@ -86,7 +86,7 @@ async fn node(network: &MemoryNetwork, number: u8, path: &Path, founder: Option<
         let root = NewRoot { id: RootId([1; 32]), certificate: Vec::new(), cross: None, wrapped_key: Vec::new() };
         let found = FoundCluster { cluster: CLUSTER, root, admin: None, node: NodeKey(key), storage, voters: 3 };
         let mut found = encode_command(&Command::FoundCluster(found));
-        quorla_ledger::codec::raise_version(&mut found, COMMAND_VERSION);
+        codec::raise_version(&mut found, COMMAND_VERSION);
         assert_eq!(consensus.found(found).await.unwrap(), Reply::Founded);
     }
     let replica = Arc::new(ConsensusReplica::new(consensus.clone(), transport, clock));

@@ -9,12 +9,9 @@
 groups:
   - name: quorla
     rules:
-      # Nodes that know no leader. Version 0.1.0 has no metric for this, and its leader does not notice that it lost the
-      # majority. For this version, the second line detects that changes are queued and none is applied.
+      # Nodes that know no leader.
       - record: instance:quorla_has_no_leader
-        expr: >-
-          quorla_raft_has_leader == 0
-          or max_over_time(quorla_raft_proposals_queued[2m] offset 1m) > 0 and changes(quorla_applied_index[3m]) == 0
+        expr: quorla_raft_has_leader == 0
       # Clusters that have a leader: at least one node with a copy of the ledger (the database of jobs) knows it.
       - record: job:quorla_has_leader
         expr: >-

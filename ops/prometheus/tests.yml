@@ -1,6 +1,5 @@
 # Series for which each alert must fire, and series of healthy clusters for which none may. Run them with
-# `promtool test rules tests.yml`. Nodes are scraped once a minute, the default of Prometheus. Values of version 0.1.0 are
-# those of real nodes.
+# `promtool test rules tests.yml`. Nodes are scraped once a minute, the default of Prometheus.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 
@@ -61,35 +60,9 @@ tests:
       - {expr: *firing, eval_time: 90m, exp_samples: []}
       - {expr: *firing, eval_time: 119m, exp_samples: []}
 
-  - name: a busy cluster of version 0.1.0 is healthy, and so is one where commands wait now and then
+  - name: a leader that lost its majority is none
     interval: 1m
     input_series:
-      - {series: 'quorla_raft_term{job="busy",instance="n1"}', values: '1x60'}
-      - {series: 'quorla_raft_state{job="busy",instance="n1",state="worker"}', values: '0x60'}
-      - {series: 'quorla_raft_is_leader{job="busy",instance="n1"}', values: '1x60'}
-      - {series: 'quorla_raft_proposals_queued{job="busy",instance="n1"}', values: '256x60'}
-      - {series: 'quorla_applied_index{job="busy",instance="n1"}', values: '0+9000x60'}
-      - {series: 'quorla_raft_term{job="quiet",instance="n1"}', values: '1x60'}
-      - {series: 'quorla_raft_state{job="quiet",instance="n1",state="worker"}', values: '0x60'}
-      - {series: 'quorla_raft_is_leader{job="quiet",instance="n1"}', values: '1x60'}
-      - {series: 'quorla_raft_proposals_queued{job="quiet",instance="n1"}', values: '0x29 1 0x30'}
-      - {series: 'quorla_applied_index{job="quiet",instance="n1"}', values: '20x29 20 21x30'}
-    promql_expr_test:
-      - {expr: *firing, eval_time: 29m, exp_samples: []}
-      - {expr: *firing, eval_time: 30m, exp_samples: []}
-      - {expr: *firing, eval_time: 31m, exp_samples: []}
-      - {expr: *firing, eval_time: 32m, exp_samples: []}
-      - {expr: *firing, eval_time: 33m, exp_samples: []}
-      - {expr: *firing, eval_time: 59m, exp_samples: []}
-
-  - name: a leader that lost its majority is none, also where it is of version 0.1.0 and leads on
-    interval: 1m
-    input_series:
-      - {series: 'quorla_raft_term{job="old",instance="n1"}', values: '1x120'}
-      - {series: 'quorla_raft_state{job="old",instance="n1",state="worker"}', values: '0x120'}
-      - {series: 'quorla_raft_is_leader{job="old",instance="n1"}', values: '1x120'}
-      - {series: 'quorla_raft_proposals_queued{job="old",instance="n1"}', values: '0x10 3 10x109'}
-      - {series: 'quorla_applied_index{job="old",instance="n1"}', values: '13x120'}
       - {series: 'quorla_raft_term{job="new",instance="n1"}', values: '1x120'}
       - {series: 'quorla_raft_state{job="new",instance="n1",state="worker"}', values: '0x120'}
       - {series: 'quorla_raft_has_leader{job="new",instance="n1"}', values: '1x10 0x109'}
@@ -99,12 +72,10 @@ tests:
         eval_time: 13m
         exp_samples:
           - {labels: '{alertname="QuorlaHasNoLeader", job="new"}', value: 1}
-          - {labels: '{alertname="QuorlaHasNoLeader", job="old"}', value: 1}
       - expr: *firing_in
         eval_time: 119m
         exp_samples:
           - {labels: '{alertname="QuorlaHasNoLeader", job="new"}', value: 1}
-          - {labels: '{alertname="QuorlaHasNoLeader", job="old"}', value: 1}
 
   - name: a cluster of which no node can be scraped has no leader, and one that works beside it does not hide that
     interval: 1m

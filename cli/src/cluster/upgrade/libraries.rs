@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 
 use quorla_client::version::is_too_old;
-use quorla_client::{Client, DEFAULT_TEAM, Error, Files};
+use quorla_client::{Client, DEFAULT_TEAM, Error, ErrorCode, Files};
 
-/// The file that names the version of the library.
-const VERSION_FILE: &str = "quorla/version.py";
+/// The files that name the version of the library, each with the text before the number. The second is that of 0.1.0.
+const VERSION_LINES: [(&str, &str); 2] =
+    [("quorla/version.py", "VERSION = \""), ("quorla/transport.py", "AGENT = \"quorla-python/")];
 
 /// One sentence for each version of a service that has such a library, and jobs or instances.
 pub(super) async fn too_old(client: &Client) -> Result<Vec<String>, Error> {
@@ -38,8 +39,9 @@ async fn in_team(client: &Client, of_team: &str) -> Result<Vec<String>, Error> {
                 Ok(Some(release)) => found.push(format!(
                     "version {version} of the service {name}{of_team} has the library {release} (jobs and steps: {jobs})"
                 )),
-                // A refusal means that the version was removed meanwhile, or that the caller may not read files.
-                Ok(None) | Err(Error::Refused(_)) => {}
+                Ok(None) => {}
+                // The version was removed meanwhile.
+                Err(Error::Refused(body)) if body.code == ErrorCode::NotFound => {}
                 Err(error) => return Err(error),
             }
         }
@@ -52,10 +54,12 @@ async fn old_library(client: &Client, service: &str, version: u32) -> Result<Opt
     for layer in client.definition(service, Some(version)).await?.definition.job.files {
         let files = Files::from(client.file_set(layer.set).await?.digest);
         let list = client.file_list(files.digest).await?;
-        for entry in list.entries().iter().filter(|entry| entry.path.as_bytes().ends_with(VERSION_FILE.as_bytes())) {
+        for entry in list.entries() {
+            let names_version = |(file, _): &(&str, &str)| entry.path.as_bytes().ends_with(file.as_bytes());
+            let Some((_, start)) = VERSION_LINES.into_iter().find(names_version) else { continue };
             let text = client.read_file(&files.file(entry.path.to_string())).await?;
             let text = String::from_utf8_lossy(&text);
-            let release = text.lines().find_map(|line| line.strip_prefix("VERSION = \"")?.strip_suffix('"'));
+            let release = text.lines().find_map(|line| line.strip_prefix(start)?.strip_suffix('"'));
             if let Some(release) = release.filter(|release| is_too_old(release)) {
                 return Ok(Some(release.to_owned()));
             }

@@ -31,7 +31,6 @@ pub(super) async fn measure(
 ) -> Result<Measured, Fault> {
     let client = cluster.client().await?;
     let jobs = u64::from(terms.jobs);
-    client.start_audit().await?;
     client.pause_queue(QUEUE, PauseTerms::default()).await?;
     for submitted in client.submit_many((0..jobs).map(|_| JobRequest::new(["true"]).queue(QUEUE))).await {
         submitted?;

@@ -48,7 +48,7 @@ use super::{
 use message::ChannelRequest;
 
 const PATH: &str = "/v1/channel";
-/// Names the fields of a request that older nodes refuse.
+/// The Python library of 0.4 sends `traceparent` only if this header names it.
 const FIELDS: HeaderName = HeaderName::from_static("quorla-channel-fields");
 /// Bytes of one message of a client.
 const MESSAGE_BYTES_MAX: usize = 8 << 20;

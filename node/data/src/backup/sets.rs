@@ -51,7 +51,7 @@ pub struct BackupSet {
 pub enum SetSource {
     /// In this process.
     Own(Files),
-    /// Over the client plane, for the backup with this number. Without one, the cluster is too old to end its hold.
+    /// Over the client plane, for the backup with this number.
     Remote(Client, u64),
 }
 

@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -36,8 +37,12 @@ def client(cluster: Cluster) -> quorla.Client:
 
 
 @contextmanager
-def started(cluster: Cluster, directory: Path, token: str = "", **options: Any) -> Iterator[subprocess.Popen[str]]:
+def started(
+    cluster: Cluster, directory: Path, token: str = "", *, is_service: bool = False, **options: Any
+) -> Iterator[subprocess.Popen[str]]:
     environment = {**cluster.environment(), "QUORLA_URL": cluster.url, "QUORLA_TOKEN": token or cluster.token}
+    if is_service:
+        environment["QUORLA_SERVICE"] = "shop"
     command = [*COMMAND, json.dumps(options)]
     with subprocess.Popen(command, env=environment, cwd=directory, stderr=subprocess.PIPE, text=True) as worker:
         try:
@@ -52,6 +57,17 @@ def ended(worker: subprocess.Popen[str], code: int = 0) -> str:
     _, messages = worker.communicate(timeout=PATIENCE)
     assert worker.returncode == code, messages
     return messages
+
+
+def logged(worker: subprocess.Popen[str], words: str) -> str:
+    """Waits for its next message with these words."""
+    assert worker.stderr
+    limit = threading.Timer(PATIENCE, worker.kill)
+    limit.start()
+    try:
+        return next(line for line in worker.stderr if words in line)
+    finally:
+        limit.cancel()
 
 
 def begun(client: quorla.Client, directory: Path, function: str, value: Any = None, **options: Any) -> str:
@@ -69,7 +85,7 @@ def open_pids(client: quorla.Client) -> set[int]:
 def test_a_hung_call_ends_with_its_process_after_the_other_calls(
     cluster: Cluster, client: quorla.Client, tmp_path: Path, processes: int | None
 ) -> None:
-    with started(cluster, tmp_path, processes=processes) as worker:
+    with started(cluster, tmp_path, is_service=processes is None, processes=processes) as worker:
         first = client.call("life", timeout=PATIENCE)
         assert (int(first.split()[0]) == worker.pid) == (processes is None)
         other = begun(client, tmp_path, "waits")
@@ -86,6 +102,21 @@ def test_a_hung_call_ends_with_its_process_after_the_other_calls(
             eventually(lambda: open_pids(client) == {worker.pid})
         worker.terminate()
         assert f"job {hung}: its function still runs after its grace period" in ended(worker)
+
+
+def test_a_program_is_not_run_again_by_default(cluster: Cluster, client: quorla.Client, tmp_path: Path) -> None:
+    with started(cluster, tmp_path, memory_max="1MiB") as worker:
+        first = client.call("life", timeout=PATIENCE)
+        job = begun(client, tmp_path, "waits")
+        client.cancel(job)
+        assert "`memory_max` has no effect here" in logged(worker, "memory_max")
+        assert "`processes=1`" in logged(worker, "still runs after its grace period")
+        assert client.call("life", timeout=PATIENCE) == first
+        (tmp_path / "go").touch()
+        assert client.wait(job, PATIENCE)["state"] == "cancelled"
+        assert client.call("life", timeout=PATIENCE) == first
+        worker.terminate()
+        ended(worker)
 
 
 @pytest.mark.parametrize(("function", "value"), [("hangs", "with the lock"), ("blocks", None)])

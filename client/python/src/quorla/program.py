@@ -48,7 +48,7 @@ _process = os.getpid()
 
 
 def is_main() -> bool:
-    """Whether this is the main thread of a program that can be run again with the same effect."""
+    """Whether this is the main thread of a program that can be started again."""
     multiprocessing = sys.modules.get("multiprocessing")
     return (
         os.name == "posix"

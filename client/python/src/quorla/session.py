@@ -32,19 +32,18 @@ EMPTY_PAUSE = 0.05
 DRAIN_PAUSE = 0.01
 LAST_GRACE = 5.0
 """Seconds for functions that were asked to stop when the worker ends, and for the last reports."""
+KEEPS_SLOT = "it keeps its slot until it returns; to end it, use `processes=1` and `run` in a program of its own"
 
 log = logging.getLogger("quorla")
 
 
 @dataclass(frozen=True)
 class Replacement:
-    """How the process of a worker is replaced."""
+    """How the process of a worker is replaced. Another one is also started if it is killed."""
 
     begin: Callable[[bool], None]
     """Called when it takes no more calls. The argument says whether some must still finish."""
     memory_max: int | None
-    follows_kill: bool
-    """Whether another process is started if this one is killed."""
 
 
 class Session:
@@ -55,7 +54,7 @@ class Session:
     ) -> None:
         self._link = link
         self._replacement = replacement
-        self._kills = bool(replacement and replacement.follows_kill)
+        self._kills = replacement is not None
         self._offers = offers
         self._descriptions = [offer.description() for offer in offers.values()]
         functions = [{"name": offer.name, "version": offer.version} for offer in offers.values()]
@@ -146,7 +145,7 @@ class Session:
     def _check_process(self) -> None:
         """Retires the process if a call is hung, or if it has grown too large."""
         hung = set(self._calls.hung(clock.now()))
-        cure = "its process is replaced" if self._replacement else "it keeps its slot until it returns"
+        cure = "its process is replaced" if self._replacement else KEEPS_SLOT
         for job in hung - self._known_as_hung:
             log.warning("job %s: its function still runs after its grace period, so %s", job, cure)
         self._known_as_hung = hung

@@ -47,8 +47,8 @@ class Worker:
     """Runs functions for a cluster: offer them with `@worker.function`, then call `run`. Without a client, `run` finds
     the cluster like `Client.from_env`. At most `slots` calls run at once in each process.
 
-    With `processes`, `run` starts the program that many times, and replaces a process that dies. With 0, it never
-    starts or replaces one. A process whose resident memory exceeds `memory_max` finishes its calls, and is replaced.
+    With `processes`, `run` starts the program that many times, so everything before `run` runs in each process. It
+    replaces a process that dies, has a hung call, or whose resident memory exceeds `memory_max`.
     """
 
     def __init__(
@@ -61,8 +61,8 @@ class Worker:
         processes: int | None = None,
         memory_max: Size | None = None,
     ) -> None:
-        if processes is not None and processes < 0:
-            raise ValueError(f"processes is {processes}, and must be 0 or more")
+        if processes is not None and processes < 1:
+            raise ValueError(f"processes is {processes}, and must be 1 or more")
         self._client = client
         self._processes = processes
         self._memory_max = None if memory_max is None else to_size(memory_max)
@@ -142,7 +142,7 @@ class Worker:
         and run again elsewhere. A second signal ends the program at once. Raises the error if the cluster refuses the
         worker.
 
-        In the main thread of a program, it replaces a process with a hung call by running the program again.
+        In a service of Quorla without `processes`, it restarts the program after a hung call, or above `memory_max`.
         """
         seconds = _drain(drain)
         is_main = program.is_main() and running_loop() is None
@@ -150,7 +150,8 @@ class Worker:
             self._run_child(connection, seconds)
         elif is_main and self._processes:
             self._run_supervisor(self._processes, seconds)
-        elif is_main and self._processes is None and not program.has_other_threads():
+        elif is_main and os.environ.get("QUORLA_SERVICE") and not program.has_other_threads():
+            # A service must survive restarts anyway. Any other program might repeat an effect.
             self._run_first_process(seconds)
         else:
             self._warn_of_one_process()
@@ -192,8 +193,10 @@ class Worker:
                 loop.call_soon_threadsafe(order, session)
 
     def _warn_of_one_process(self) -> None:
-        if self._processes or self._memory_max:
+        if self._processes:
             log.warning("`processes` and `memory_max` have no effect here: they need `run` in a program of its own")
+        elif self._memory_max:
+            log.warning("`memory_max` has no effect here: it needs `processes`, and `run` in a program of its own")
 
     def _run_supervisor(self, processes: int, drain: float) -> None:
         """Runs the calls only in child processes."""
@@ -213,7 +216,7 @@ class Worker:
         with signals_to(self._stop_here, second_ends=False):
             link = self._supervisor_link = SupervisorLink(connection, self._retire)
             try:
-                session = self._run_loop(drain, Replacement(lambda _: link.say("retires"), self._memory_max, True))
+                session = self._run_loop(drain, Replacement(lambda _: link.say("retires"), self._memory_max))
             except Refused as error:
                 link.fail(error)
                 raise SystemExit(1) from None
@@ -221,7 +224,7 @@ class Worker:
             program.end_now()
 
     def _run_first_process(self, drain: float) -> None:
-        """Runs the calls in the process that the user has started, which restarts when it must be replaced. Until then,
+        """Runs the calls in the process of a service's instance, which restarts when it must be replaced. Until then,
         a child process takes the new calls.
         """
         supervisor = self._supervisor = Supervisor(0, drain, self.stop)
@@ -233,7 +236,7 @@ class Worker:
 
         try:
             with signals_to(self.stop):
-                session = self._run_loop(drain, Replacement(begin, self._memory_max, "QUORLA_SERVICE" in os.environ))
+                session = self._run_loop(drain, Replacement(begin, self._memory_max))
         except Exception:
             supervisor.stop()
             runner.join()

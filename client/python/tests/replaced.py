@@ -17,6 +17,9 @@ LIFE = f"{os.getpid()} {time.time_ns()}"
 """Differs after a restart, unlike the id of the process."""
 FOREVER = 600
 kept: list[bytes] = []
+if Path("only one").exists():
+    # As with a port, a second process fails here.
+    fcntl.flock(os.open("only one", os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
 @worker.function

@@ -104,6 +104,24 @@ def test_a_hung_call_ends_with_its_process_after_the_other_calls(
         assert f"job {hung}: its function still runs after its grace period" in ended(worker)
 
 
+def test_a_service_takes_calls_if_no_second_process_can_start(
+    cluster: Cluster, client: quorla.Client, tmp_path: Path
+) -> None:
+    (tmp_path / "only one").touch()
+    with started(cluster, tmp_path, is_service=True) as worker:
+        other = begun(client, tmp_path, "waits")
+        hung = begun(client, tmp_path, "hangs", "in a thread")
+        client.cancel(hung)
+        assert "it ended with exit code 1" in logged(worker, "takes calls until it is idle")
+        first = client.call("life", timeout=PATIENCE)
+        (tmp_path / "go").touch()
+        assert client.result(other, timeout=PATIENCE) == first
+        assert client.wait(hung, PATIENCE)["state"] == "cancelled"
+        assert client.call("life", timeout=PATIENCE) != first
+        worker.terminate()
+        ended(worker)
+
+
 def test_a_program_is_not_run_again_by_default(cluster: Cluster, client: quorla.Client, tmp_path: Path) -> None:
     with started(cluster, tmp_path, memory_max="1MiB") as worker:
         first = client.call("life", timeout=PATIENCE)

@@ -41,8 +41,10 @@ log = logging.getLogger("quorla")
 class Replacement:
     """How the process of a worker is replaced. Another one is also started if it is killed."""
 
-    begin: Callable[[bool], None]
-    """Called when it takes no more calls. The argument says whether some must still finish."""
+    may_retire: Callable[[bool], bool]
+    """Asked from when it must be replaced, until it agrees that the process takes no more calls. The argument says
+    whether some must still finish.
+    """
     memory_max: int | None
 
 
@@ -76,6 +78,7 @@ class Session:
         self._keeper: Keeper | None = None
         self._beaten = 0.0
         self._is_retiring = False
+        self._needs_replacement = False
         self._has_had_calls = False
         self._known_as_hung: set[str] = set()
         self.left_keeper: Keeper | None = None
@@ -153,12 +156,12 @@ class Session:
             return
         # A program that is too large from its start would otherwise never do any work.
         most = self._replacement.memory_max if self._has_had_calls else None
-        is_large = most is not None and _memory_bytes() > most
+        is_large = most is not None and not self._needs_replacement and _memory_bytes() > most
         if is_large:
             log.warning("process %d of the worker uses more than %d bytes, so it is replaced", os.getpid(), most)
-        if hung or is_large:
+        self._needs_replacement |= bool(hung) or is_large
+        if self._needs_replacement and self._replacement.may_retire(len(self._running) > len(hung)):
             self.retire()
-            self._replacement.begin(len(self._running) > len(hung))
 
     def _close(self, within: float) -> None:
         self._closing.set()

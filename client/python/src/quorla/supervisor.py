@@ -53,6 +53,8 @@ class Supervisor:
         self.wanted = wanted
         self.failure: Exception | None = None
         """Why it has given up."""
+        self.has_started_one = False
+        """Whether a child has got as far as to run its worker."""
         self._drain = drain
         self._stop_worker = stop_worker
         self._children: list[_Child] = []
@@ -60,7 +62,6 @@ class Supervisor:
         self._selector = selectors.PollSelector()
         self._pauses = pauses()
         self._start_at = 0.0
-        self._has_started_one = False
         self._is_stopped = False
         self._is_handed_over = False
         self._kill_at: float | None = None
@@ -86,6 +87,10 @@ class Supervisor:
         """Ends `run`, and lets the children finish their calls without it. Returns their ids."""
         self._is_handed_over = True
         runner.join()
+        if not self.has_started_one:
+            # It could take a port that this process needs after its restart.
+            for child in self._children:
+                child.process.terminate()
         self._retire_all()
         return self._pids()
 
@@ -119,7 +124,7 @@ class Supervisor:
     def _note_death(self, child: _Child) -> None:
         code = child.process.returncode
         how = f"with exit code {code}" if code >= 0 else f"by signal {-code}"
-        if not self._has_started_one:
+        if not self.has_started_one:
             self._fail(RuntimeError(f"start a process of the worker: it ended {how} before it could register"))
             return
         log.warning("process %d of the worker has ended %s, and is replaced", child.process.pid, how)
@@ -139,7 +144,7 @@ class Supervisor:
                 self._selector.unregister(child.connection)
         *lines, child.unread = (child.unread + data).split(b"\n")
         for said in map(json.loads, lines):
-            self._has_started_one |= "started" in said
+            self.has_started_one |= "started" in said
             child.retires |= "retires" in said
             if "stops" in said:
                 self._stop_worker()

@@ -215,8 +215,13 @@ class Worker:
         # Ctrl-C reaches it twice: from the terminal, and from its supervisor.
         with signals_to(self._stop_here, second_ends=False):
             link = self._supervisor_link = SupervisorLink(connection, self._retire)
+
+            def may_retire(_has_calls: bool) -> bool:
+                link.say("retires")
+                return True
+
             try:
-                session = self._run_loop(drain, Replacement(lambda _: link.say("retires"), self._memory_max))
+                session = self._run_loop(drain, Replacement(may_retire, self._memory_max))
             except Refused as error:
                 link.fail(error)
                 raise SystemExit(1) from None
@@ -225,18 +230,24 @@ class Worker:
 
     def _run_first_process(self, drain: float) -> None:
         """Runs the calls in the process of a service's instance, which restarts when it must be replaced. Until then,
-        a child process takes the new calls.
+        a child process takes the new calls, if one can start.
         """
         supervisor = self._supervisor = Supervisor(0, drain, self.stop)
         runner = threading.Thread(target=supervisor.run, name="quorla supervisor", daemon=True)
         runner.start()
+        is_logged = False
 
-        def begin(has_calls: bool) -> None:
+        def may_retire(has_calls: bool) -> bool:
+            nonlocal is_logged
             supervisor.wanted = int(has_calls)
+            if supervisor.failure and not is_logged:
+                is_logged = True
+                log.warning("%s; this process takes calls until it is idle, and restarts then", supervisor.failure)
+            return not has_calls or supervisor.has_started_one
 
         try:
             with signals_to(self.stop):
-                session = self._run_loop(drain, Replacement(begin, self._memory_max))
+                session = self._run_loop(drain, Replacement(may_retire, self._memory_max))
         except Exception:
             supervisor.stop()
             runner.join()

@@ -239,3 +239,55 @@ def test_sentry_gets_each_error_with_its_traceback(cluster: Cluster, client: quo
         {"quorla.function": "pay", "visa": "seen"},
         {"quorla.function": "last"},
     ]
+
+
+WITH_DJANGO = """
+import threading, quorla
+from django.conf import settings
+from django.db import connections
+
+worker = quorla.Worker(slots=1)
+used = {}
+
+@worker.function
+def configure(_, job):
+    sqlite = {"ENGINE": "django.db.backends.sqlite3", "NAME": "shop.db"}
+    settings.configure(DATABASES={"default": {**sqlite}, "kept": {**sqlite, "CONN_MAX_AGE": 3600}})
+
+@worker.function
+def query(sql, job):
+    for name in connections:
+        used[name] = connections[name]
+        used[name].cursor().execute(sql)
+    return threading.get_native_id()
+
+@worker.function
+async def still_open(_, job):
+    return [name for name, one in used.items() if one.connection]
+
+@worker.function
+async def expire(_, job):
+    used["kept"].connection.close()
+    used["kept"].close_at = 0
+
+worker.run()
+"""
+
+
+def test_old_connections_of_django_are_closed_around_each_call(
+    cluster: Cluster, client: quorla.Client, tmp_path: Path
+) -> None:
+    (tmp_path / "shop.py").write_text(WITH_DJANGO)
+    with subprocess.Popen([sys.executable, "shop.py"], env=cluster.environment(), cwd=tmp_path) as worker:
+        try:
+            client.call("configure", timeout=PATIENCE)
+            thread = client.call("query", "select 1", timeout=PATIENCE)
+            assert client.call("still_open", timeout=PATIENCE) == ["kept"]
+            client.call("expire", timeout=PATIENCE)
+            assert client.call("query", "select 1", timeout=PATIENCE) == thread
+            assert client.wait(client.submit(quorla.call("query", "no SQL")), PATIENCE)["state"] == "failed"
+            assert client.call("still_open", timeout=PATIENCE) == ["kept"]
+            worker.terminate()
+            assert worker.wait(PATIENCE) == 0
+        finally:
+            worker.kill()

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
 
-from quorla import options, program, sentry, traces
+from quorla import django, options, program, sentry, traces
 from quorla.amounts import Duration, Size, to_seconds, to_size
 from quorla.async_client import AsyncClient
 from quorla.client import Client
@@ -72,7 +72,7 @@ class Worker:
         self._running: tuple[asyncio.AbstractEventLoop, Session] | None = None
         self._supervisor: Supervisor | None = None
         self._supervisor_link: SupervisorLink | None = None
-        self._middleware: list[Middleware] = [traces.join_attempt, sentry.report_errors]
+        self._middleware: list[Middleware] = [traces.join_attempt, sentry.report_errors, django.close_old_connections]
         self.offers: dict[str, Offer] = {}
         """Its functions, by name. Of several versions, all but the last are under `name@version`."""
 

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import threading
+import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -199,3 +200,23 @@ def test_a_worker_inside_a_test_stays_in_its_process(client: quorla.Client, capl
     with working(worker, client):
         assert client.call("pid", timeout=PATIENCE) == os.getpid()
     assert "have no effect here" in caplog.text
+
+
+RESTARTS = """
+import os, sys
+vars(sys).pop("orig_argv", None)  # As on Python 3.9.
+print(sys.flags.optimize, sys.warnoptions, sys.argv)
+sys.argv[1:] = ["changed"]
+from quorla import program
+if not os.path.exists("again"):
+    os.mkdir("again")
+    program.restart([])
+"""
+
+
+def test_a_program_restarts_with_the_command_that_started_it(tmp_path: Path) -> None:
+    with zipfile.ZipFile(tmp_path / "app.pyz", "w") as archive:
+        archive.writestr("__main__.py", RESTARTS)
+    command = [sys.executable, "-B", "-O", "-W", "once", "app.pyz", "two words"]
+    printed = subprocess.check_output(command, cwd=tmp_path, text=True, timeout=PATIENCE)
+    assert printed.splitlines() == ["1 ['once'] ['app.pyz', 'two words']"] * 2

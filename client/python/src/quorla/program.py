@@ -58,6 +58,7 @@ def is_main() -> bool:
         and not getattr(sys, "frozen", False)
         and not hasattr(sys, "ps1")  # An interactive shell sets it.
         and not {"pytest", "unittest"} & _packages_in_stack()
+        and bool(_arguments())
         and bool(sys.argv and os.path.isfile(os.path.join(_directory, sys.argv[0])))
     )
 
@@ -105,10 +106,21 @@ def end_now() -> NoReturn:
 
 
 def _command() -> list[str]:
+    return [sys.executable, *_arguments()]
+
+
+def _arguments() -> list[str]:
+    """Those that the interpreter was started with, including its flags. Empty if they are unknown."""
     if hasattr(sys, "orig_argv"):
-        return [sys.executable, *sys.orig_argv[1:]]
-    module = sys.modules["__main__"].__spec__
-    return [sys.executable, *(["-m", module.name] if module else sys.argv[:1]), *sys.argv[1:]]
+        return sys.orig_argv[1:]
+    # Python 3.9 has the same list only in its C API.
+    with suppress(ImportError, AttributeError):
+        import ctypes  # noqa: PLC0415 - some builds have none
+
+        count, words = ctypes.c_int(), ctypes.POINTER(ctypes.c_wchar_p)()
+        ctypes.pythonapi.Py_GetArgcArgv(ctypes.byref(count), ctypes.byref(words))
+        return words[1 : count.value]
+    return []
 
 
 def _packages_in_stack() -> set[str]:

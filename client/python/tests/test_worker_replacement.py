@@ -7,6 +7,8 @@ import os
 import signal
 import subprocess
 import sys
+import threading
+import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -36,8 +38,12 @@ def client(cluster: Cluster) -> quorla.Client:
 
 
 @contextmanager
-def started(cluster: Cluster, directory: Path, token: str = "", **options: Any) -> Iterator[subprocess.Popen[str]]:
+def started(
+    cluster: Cluster, directory: Path, token: str = "", *, is_service: bool = False, **options: Any
+) -> Iterator[subprocess.Popen[str]]:
     environment = {**cluster.environment(), "QUORLA_URL": cluster.url, "QUORLA_TOKEN": token or cluster.token}
+    if is_service:
+        environment["QUORLA_SERVICE"] = "shop"
     command = [*COMMAND, json.dumps(options)]
     with subprocess.Popen(command, env=environment, cwd=directory, stderr=subprocess.PIPE, text=True) as worker:
         try:
@@ -52,6 +58,17 @@ def ended(worker: subprocess.Popen[str], code: int = 0) -> str:
     _, messages = worker.communicate(timeout=PATIENCE)
     assert worker.returncode == code, messages
     return messages
+
+
+def logged(worker: subprocess.Popen[str], words: str) -> str:
+    """Waits for its next message with these words."""
+    assert worker.stderr
+    limit = threading.Timer(PATIENCE, worker.kill)
+    limit.start()
+    try:
+        return next(line for line in worker.stderr if words in line)
+    finally:
+        limit.cancel()
 
 
 def begun(client: quorla.Client, directory: Path, function: str, value: Any = None, **options: Any) -> str:
@@ -69,7 +86,7 @@ def open_pids(client: quorla.Client) -> set[int]:
 def test_a_hung_call_ends_with_its_process_after_the_other_calls(
     cluster: Cluster, client: quorla.Client, tmp_path: Path, processes: int | None
 ) -> None:
-    with started(cluster, tmp_path, processes=processes) as worker:
+    with started(cluster, tmp_path, is_service=processes is None, processes=processes) as worker:
         first = client.call("life", timeout=PATIENCE)
         assert (int(first.split()[0]) == worker.pid) == (processes is None)
         other = begun(client, tmp_path, "waits")
@@ -86,6 +103,39 @@ def test_a_hung_call_ends_with_its_process_after_the_other_calls(
             eventually(lambda: open_pids(client) == {worker.pid})
         worker.terminate()
         assert f"job {hung}: its function still runs after its grace period" in ended(worker)
+
+
+def test_a_service_takes_calls_if_no_second_process_can_start(
+    cluster: Cluster, client: quorla.Client, tmp_path: Path
+) -> None:
+    (tmp_path / "only one").touch()
+    with started(cluster, tmp_path, is_service=True) as worker:
+        other = begun(client, tmp_path, "waits")
+        hung = begun(client, tmp_path, "hangs", "in a thread")
+        client.cancel(hung)
+        assert "it ended with exit code 1" in logged(worker, "takes calls until it is idle")
+        first = client.call("life", timeout=PATIENCE)
+        (tmp_path / "go").touch()
+        assert client.result(other, timeout=PATIENCE) == first
+        assert client.wait(hung, PATIENCE)["state"] == "cancelled"
+        assert client.call("life", timeout=PATIENCE) != first
+        worker.terminate()
+        ended(worker)
+
+
+def test_a_program_is_not_run_again_by_default(cluster: Cluster, client: quorla.Client, tmp_path: Path) -> None:
+    with started(cluster, tmp_path, memory_max="1MiB") as worker:
+        first = client.call("life", timeout=PATIENCE)
+        job = begun(client, tmp_path, "waits")
+        client.cancel(job)
+        assert "`memory_max` has no effect here" in logged(worker, "memory_max")
+        assert "`processes=1`" in logged(worker, "still runs after its grace period")
+        assert client.call("life", timeout=PATIENCE) == first
+        (tmp_path / "go").touch()
+        assert client.wait(job, PATIENCE)["state"] == "cancelled"
+        assert client.call("life", timeout=PATIENCE) == first
+        worker.terminate()
+        ended(worker)
 
 
 @pytest.mark.parametrize(("function", "value"), [("hangs", "with the lock"), ("blocks", None)])
@@ -150,3 +200,23 @@ def test_a_worker_inside_a_test_stays_in_its_process(client: quorla.Client, capl
     with working(worker, client):
         assert client.call("pid", timeout=PATIENCE) == os.getpid()
     assert "have no effect here" in caplog.text
+
+
+RESTARTS = """
+import os, sys
+vars(sys).pop("orig_argv", None)  # As on Python 3.9.
+print(sys.flags.optimize, sys.warnoptions, sys.argv)
+sys.argv[1:] = ["changed"]
+from quorla import program
+if not os.path.exists("again"):
+    os.mkdir("again")
+    program.restart([])
+"""
+
+
+def test_a_program_restarts_with_the_command_that_started_it(tmp_path: Path) -> None:
+    with zipfile.ZipFile(tmp_path / "app.pyz", "w") as archive:
+        archive.writestr("__main__.py", RESTARTS)
+    command = [sys.executable, "-B", "-O", "-W", "once", "app.pyz", "two words"]
+    printed = subprocess.check_output(command, cwd=tmp_path, text=True, timeout=PATIENCE)
+    assert printed.splitlines() == ["1 ['once'] ['app.pyz', 'two words']"] * 2

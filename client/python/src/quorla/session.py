@@ -32,19 +32,20 @@ EMPTY_PAUSE = 0.05
 DRAIN_PAUSE = 0.01
 LAST_GRACE = 5.0
 """Seconds for functions that were asked to stop when the worker ends, and for the last reports."""
+KEEPS_SLOT = "it keeps its slot until it returns; to end it, use `processes=1` and `run` in a program of its own"
 
 log = logging.getLogger("quorla")
 
 
 @dataclass(frozen=True)
 class Replacement:
-    """How the process of a worker is replaced."""
+    """How the process of a worker is replaced. Another one is also started if it is killed."""
 
-    begin: Callable[[bool], None]
-    """Called when it takes no more calls. The argument says whether some must still finish."""
+    may_retire: Callable[[bool], bool]
+    """Asked from when it must be replaced, until it agrees that the process takes no more calls. The argument says
+    whether some must still finish.
+    """
     memory_max: int | None
-    follows_kill: bool
-    """Whether another process is started if this one is killed."""
 
 
 class Session:
@@ -55,7 +56,7 @@ class Session:
     ) -> None:
         self._link = link
         self._replacement = replacement
-        self._kills = bool(replacement and replacement.follows_kill)
+        self._kills = replacement is not None
         self._offers = offers
         self._descriptions = [offer.description() for offer in offers.values()]
         functions = [{"name": offer.name, "version": offer.version} for offer in offers.values()]
@@ -77,6 +78,7 @@ class Session:
         self._keeper: Keeper | None = None
         self._beaten = 0.0
         self._is_retiring = False
+        self._needs_replacement = False
         self._has_had_calls = False
         self._known_as_hung: set[str] = set()
         self.left_keeper: Keeper | None = None
@@ -146,7 +148,7 @@ class Session:
     def _check_process(self) -> None:
         """Retires the process if a call is hung, or if it has grown too large."""
         hung = set(self._calls.hung(clock.now()))
-        cure = "its process is replaced" if self._replacement else "it keeps its slot until it returns"
+        cure = "its process is replaced" if self._replacement else KEEPS_SLOT
         for job in hung - self._known_as_hung:
             log.warning("job %s: its function still runs after its grace period, so %s", job, cure)
         self._known_as_hung = hung
@@ -154,12 +156,12 @@ class Session:
             return
         # A program that is too large from its start would otherwise never do any work.
         most = self._replacement.memory_max if self._has_had_calls else None
-        is_large = most is not None and _memory_bytes() > most
+        is_large = most is not None and not self._needs_replacement and _memory_bytes() > most
         if is_large:
             log.warning("process %d of the worker uses more than %d bytes, so it is replaced", os.getpid(), most)
-        if hung or is_large:
+        self._needs_replacement |= bool(hung) or is_large
+        if self._needs_replacement and self._replacement.may_retire(len(self._running) > len(hung)):
             self.retire()
-            self._replacement.begin(len(self._running) > len(hung))
 
     def _close(self, within: float) -> None:
         self._closing.set()

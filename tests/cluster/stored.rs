@@ -123,6 +123,8 @@ fn missing(place: &str, then: &Value, now: &Value) -> Vec<String> {
             let field = |(name, then): (&String, &Value)| {
                 let place = format!("{place}.{name}");
                 match now.get(name) {
+                    // A count that was never stored. `delayed` has the same number.
+                    None if name == "pausing" => Vec::new(),
                     None => vec![format!("{place} is gone")],
                     Some(_) if OF_THE_MOMENT.iter().any(|end| place.ends_with(end)) => Vec::new(),
                     Some(now) => missing(&place, then, now),

@@ -101,8 +101,9 @@ async fn an_older_cluster_stops_and_continues_with_todays_program() {
         cluster.stop_nodes().await;
 
         let client = cluster.start_todays_nodes().await;
-        versions.push(client.status().await.unwrap().needs.command_version);
+        // Reads are answered before the raise; this write waits for it.
         cluster.run(&["queue", "resume", "later"]).await;
+        versions.push(client.status().await.unwrap().needs.command_version);
         cluster.run(&["job", "wait", &waiting]).await;
         assert_eq!(cluster.run(&["job", "logs", &ended]).await, "before");
         assert_eq!(cluster.run(&["job", "logs", &waiting]).await, "after");

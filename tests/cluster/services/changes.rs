@@ -50,7 +50,8 @@ async fn an_old_python_library_is_refused_and_the_upgrade_check_names_the_servic
     let user = User::of(&trial);
     let project = user.directory.path().join("project");
     std::fs::create_dir_all(project.join("vendor/quorla")).unwrap();
-    let app = "name = 'app'\ncommand = ['sleep', '600']\nfiles = ['./project']\nupdate = { watch = '0s' }";
+    let app =
+        "name = 'app'\ninstances = 1\ncommand = ['sleep', '600']\nfiles = ['./project']\nupdate = { watch = '0s' }";
     for (version, release, is_safe) in [(1, "0.3.0", false), (2, "0.4.0", true)] {
         std::fs::write(project.join("vendor/quorla/version.py"), format!("VERSION = \"{release}\"\n")).unwrap();
         user.applies(0, &[app.to_owned()], &[]).await;

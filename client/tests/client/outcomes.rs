@@ -156,7 +156,8 @@ async fn what_exceeds_a_bound_is_refused_before_it_is_sent() {
     let authority = Authority::new();
     let server = Server::start(&authority, accept_all);
     let client = Client::connect(options(&authority, &[&server])).await.unwrap();
-    let large = JobRequest::new(["cat"]).stdin(vec![0; quorla_client::limits::STDIN_BYTES_MAX + 1]);
+    let mut large = JobRequest::new(["cat"]);
+    large.labels.insert("a".into(), "b".repeat(quorla_client::limits::LABEL_VALUE_BYTES_MAX + 1));
     let error = client.submit(large).await.unwrap_err();
     assert_eq!(error.code(), "limit_exceeded");
     assert!(server.seen().is_empty());

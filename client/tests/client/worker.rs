@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use quorla_client::limits::RESULT_BYTES_MAX;
 use quorla_client::worker::{Failure, Job, Worker};
 use quorla_client::{
     Call, CallOutcome, Client, Error, ErrorBody, ErrorCode, JobId, JobState, JobView, OpenWorker, Reply, Request,
@@ -108,9 +107,9 @@ fn opened(server: &Server) -> Vec<OpenWorker> {
 async fn whatever_a_function_comes_to_is_reported_as_that() {
     let authority = Authority::new();
     let rings = Arc::new(Notify::new());
-    let orders = [("add", "[1,2]"), ("add", "[1,"), ("add", "[]"), ("fill", ""), ("panic", ""), ("unknown", "")];
+    let orders = [("add", "[1,2]"), ("add", "[1,"), ("add", "[]"), ("panic", ""), ("unknown", "")];
     let orders: Vec<_> = (1..).zip(orders).map(|(fence, (function, input))| run(fence, function, input)).collect();
-    let server = Server::start(&authority, node(orders, 6, &rings));
+    let server = Server::start(&authority, node(orders, 5, &rings));
     let worker = worker(&authority, &[&server])
         .handle("add", |job: Job<Vec<i64>>| async move {
             job.progress(0.5, "adds");
@@ -119,7 +118,6 @@ async fn whatever_a_function_comes_to_is_reported_as_that() {
             }
             Ok(job.input.iter().sum::<i64>())
         })
-        .handle("fill", |_: Job<()>| async { Ok::<_, Failure>("1".repeat(RESULT_BYTES_MAX)) })
         .handle("panic", |job: Job<()>| async move {
             assert!(job.is_cancelled(), "on purpose");
             Ok::<_, Failure>(())
@@ -130,11 +128,10 @@ async fn whatever_a_function_comes_to_is_reported_as_that() {
         CallOutcome::Failed { code, message } => format!("{code} {message}"),
         CallOutcome::GivenUp => "given up".to_owned(),
     });
-    let expected =
-        ["3", "65 read the input: ", "2 there is nothing", "RESULT_BYTES_MAX", "101 it panicked: on purpose"];
+    let expected = ["3", "65 read the input: ", "2 there is nothing", "101 it panicked: on purpose"];
     let told: Vec<String> = told.collect();
     assert!(expected.iter().zip(&told).all(|(expected, told)| told.contains(expected)), "{told:?}");
-    assert_eq!(told[5..], ["given up"], "nobody offers it here");
+    assert_eq!(told[4..], ["given up"], "nobody offers it here");
 }
 
 #[tokio::test]

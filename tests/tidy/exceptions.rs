@@ -34,6 +34,12 @@ pub(super) const EXCEPTIONS: &[Exception] = &[
         why: "a table with a line for each command",
     },
     Exception {
+        rule: "banned-word",
+        path: "cli/src/without_server.rs",
+        findings: 1,
+        why: "clap needs a field for the words of a placeholder, which nothing reads",
+    },
+    Exception {
         rule: "unsupervised-task",
         path: "node/base/src/config/encryption.rs",
         findings: 2,

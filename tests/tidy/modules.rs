@@ -118,7 +118,7 @@ fn used_at(tokens: &[Token]) -> Vec<&str> {
         if depth == 0 {
             break;
         }
-        if depth == 1 && ["{", ","].contains(&pair[0].text.as_str()) {
+        if depth == 1 && ["{", ","].contains(&pair[0].text.as_str()) && pair[1].text != "}" {
             used.push(pair[1].text.as_str());
         }
     }

@@ -159,6 +159,11 @@ impl Execs {
     fn open(&self, id: RequestId, exec: Exec) -> ExecAnswer {
         let shown = exec.unstarted.as_ref().map(|(door, command)| shown(door, command)).unwrap_or_default();
         let mut all = self.all();
+        // A question that was given up can arrive after its repetition, when the command has already started.
+        if all.get(&id).is_some_and(|known| known.fence >= exec.fence) {
+            return ExecAnswer::Opened(shown);
+        }
+        all.remove(&id);
         let open: Vec<Fence> = all.values().filter(|other| !other.is_over()).map(|other| other.fence).collect();
         if open.iter().filter(|fence| **fence == exec.fence).count() >= EXECS_PER_ATTEMPT_MAX {
             return ExecAnswer::AttemptIsFull;

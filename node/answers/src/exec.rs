@@ -87,6 +87,8 @@ impl ExecAnswers {
         let deadline = Instant::now() + Duration::from_millis(EXEC_WAIT_MS);
         let mut changed = self.ended.listen_to_changes(job);
         let mut level = ReadLevel::Linearizable;
+        // A try that was cancelled may have reached the node. With the same id, the next one takes its place.
+        let exec = RequestId::from_parts(self.ledger.time().0, rand::random());
         loop {
             let reading = self.ledger.read(scope, attempted, std::mem::replace(&mut level, ReadLevel::Stale)).await?;
             let record = reading.job(job)?.ok_or_else(|| refuse::no_record(attempted, job))?;
@@ -96,11 +98,11 @@ impl ExecAnswers {
             Self::check_runs_process(attempted, &record)?;
             if let Some(placed) = record.state.placed().map(|placed| (placed.node, placed.fence)) {
                 drop(reading);
-                let exec = tokio::select! {
-                    exec = self.prepare(asked, placed, command.clone(), deadline) => exec?,
+                let shown = tokio::select! {
+                    shown = self.prepare(asked, exec, placed, command.clone(), deadline) => shown?,
                     () = changed.changed(), if Instant::now() < deadline => continue,
                 };
-                let Some((exec, shown)) = exec else {
+                let Some(shown) = shown else {
                     let waiting = Some("its node is fetching or saving its files".to_owned());
                     return Ok(ExecOpened { job, exec: None, waiting });
                 };
@@ -144,22 +146,22 @@ impl ExecAnswers {
         Ok(())
     }
 
-    /// Returns the id of the command, and its text for the audit log. `None` if the attempt has no process.
+    /// Returns the command's text for the audit log. `None` if the attempt has no process.
     async fn prepare(
         &self,
         Asked { attempted, owner, .. }: Asked<'_>,
+        exec: RequestId,
         (node, fence): (NodeId, Fence),
         command: ExecCommand,
         deadline: Instant,
-    ) -> ApiResult<Option<(RequestId, String)>> {
-        let exec = RequestId::from_parts(self.ledger.time().0, rand::random());
+    ) -> ApiResult<Option<String>> {
         let within_ms = millis(deadline.saturating_duration_since(Instant::now()));
         let full = |code, what: &str, most: usize| {
             ErrorBody::new(code, format!("{attempted}: {most} commands are open {what}, which is the limit"))
                 .hint("Wait until one has ended.")
         };
         match self.ask(attempted, node, ExecQuestion::Open { exec, owner, fence, command, within_ms }).await? {
-            ExecAnswer::Opened(shown) => Ok(Some((exec, shown))),
+            ExecAnswer::Opened(shown) => Ok(Some(shown)),
             ExecAnswer::AttemptIsNotRunning => Ok(None),
             ExecAnswer::AttemptIsFull => Err(full(ErrorCode::LimitExceeded, "in it", EXECS_PER_ATTEMPT_MAX)),
             ExecAnswer::NodeIsFull => Err(full(ErrorCode::Overloaded, "on its node", EXECS_PER_NODE_MAX)),

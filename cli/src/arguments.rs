@@ -84,7 +84,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Run a cluster on this machine until Ctrl-C
     Dev(AnyArguments),
-    /// Write a small Python or TypeScript project: a function with steps, and its test
+    /// Write a small project: a function with steps in Python or TypeScript, or a chat
     Init(Init),
     /// Submit, watch and manage jobs
     #[command(subcommand)]

@@ -1,4 +1,4 @@
-//! `quorla init`: writes a small project with a durable function, its test, a service file and a copy of the library. It needs no
+//! `quorla init`: writes a small project with a durable function or a chat, its service files and a copy of the library. It needs no
 //! cluster, and replaces no file. The project names nothing of this machine, so it runs on any node as it is.
 
 mod library;
@@ -39,16 +39,31 @@ const TYPESCRIPT: &[(&str, &str)] = &[
     ("start.mjs", include_str!("init/typescript/start.mjs")),
     (IGNORE, include_str!("init/typescript/quorlaignore")),
 ];
+const CHAT: &[(&str, &str)] = &[
+    (MANIFEST, include_str!("init/chat/package.json")),
+    ("tsconfig.json", include_str!("init/chat/tsconfig.json")),
+    ("src/agent.ts", include_str!("init/chat/src/agent.ts")),
+    ("src/main.ts", include_str!("init/chat/src/main.ts")),
+    ("src/page.tsx", include_str!("init/chat/src/page.tsx")),
+    ("src/web.ts", include_str!("init/chat/src/web.ts")),
+    (SERVICE, include_str!("init/chat/service.toml")),
+    ("page.toml", include_str!("init/chat/page.toml")),
+    ("models.toml", include_str!("init/chat/models.toml")),
+    ("start.mjs", include_str!("init/typescript/start.mjs")),
+    (IGNORE, include_str!("init/typescript/quorlaignore")),
+];
 
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  quorla init python\n  quorla init typescript shop\n  \
+#[command(
+    after_help = "Examples:\n  quorla init python\n  quorla init typescript shop\n  quorla init chat support\n  \
     rm -r vendor/quorla && quorla init python --library\n\n\
     The project has a copy of the library in vendor/quorla. To run it, nodes need uv for Python, or Node.js with npm for \
-    TypeScript.")]
+    TypeScript and for the chat."
+)]
 pub(crate) struct Init {
-    /// Language of the project
+    /// Kind of project: a worker in this language, or a chat in the browser
     #[arg(value_enum)]
-    language: Language,
+    kind: ProjectKind,
     /// Directory of the project; it is created if it does not exist
     #[arg(default_value = ".")]
     directory: PathBuf,
@@ -58,9 +73,10 @@ pub(crate) struct Init {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Language {
+enum ProjectKind {
     Python,
     Typescript,
+    Chat,
 }
 
 /// A file of the project.
@@ -78,16 +94,17 @@ enum Action {
 }
 
 pub(crate) fn run(arguments: &Init, output: &Output) -> Result<Exit, Fault> {
-    let templates: &[(&str, &str)] = match arguments.language {
+    let templates: &[(&str, &str)] = match arguments.kind {
         _ if arguments.library => &[],
-        Language::Python => PYTHON,
-        Language::Typescript => TYPESCRIPT,
+        ProjectKind::Python => PYTHON,
+        ProjectKind::Typescript => TYPESCRIPT,
+        ProjectKind::Chat => CHAT,
     };
     let planned = templates.iter().map(|(name, text)| plan(arguments.directory.join(name), text));
     let planned = planned.collect::<Result<Vec<_>, _>>()?;
     let vendor = arguments.directory.join(library::DIRECTORY);
     if vendor.symlink_metadata().is_ok() {
-        return Err(exists(&vendor).hint("Remove it first, or name a new directory after the language."));
+        return Err(exists(&vendor).hint("Remove it first, or name a new directory after the kind of project."));
     }
     let mut table = Table::pairs();
     let mut paths = Vec::new();
@@ -102,7 +119,7 @@ pub(crate) fn run(arguments: &Init, output: &Output) -> Result<Exit, Fault> {
         table.pair(&path, done);
         paths.push(path);
     }
-    for (path, text) in library::files(arguments.language) {
+    for (path, text) in library::files(arguments.kind) {
         write(&PlannedFile { path: vendor.join(path), action: Action::Create(text) })?;
     }
     let vendor = vendor.display().to_string();
@@ -122,7 +139,7 @@ fn plan(path: PathBuf, template: &str) -> Result<PlannedFile, Fault> {
         Ok(_) if path.ends_with(PYPROJECT) || path.ends_with(IGNORE) => Action::Keep,
         Ok(found) => match (found.is_file() && path.ends_with(MANIFEST)).then(|| extended(&path, template)).flatten() {
             Some(text) => Action::Extend(text),
-            None => return Err(exists(&path).hint("Name a new directory after the language.")),
+            None => return Err(exists(&path).hint("Name a new directory after the kind of project.")),
         },
     };
     Ok(PlannedFile { path, action })
@@ -164,9 +181,10 @@ fn write(PlannedFile { path, action }: &PlannedFile) -> Result<(), Fault> {
 }
 
 fn tell_next_steps(arguments: &Init, planned: &[PlannedFile], output: &Output) {
-    let (add_library, test, add) = match arguments.language {
-        Language::Python => ("uv add --editable --no-workspace", "uv run pytest", "uv add PACKAGE"),
-        Language::Typescript => ("npm install", "npm test", "npm install PACKAGE"),
+    let (add_library, test, add) = match arguments.kind {
+        ProjectKind::Python => ("uv add --editable --no-workspace", "uv run pytest", "uv add PACKAGE"),
+        ProjectKind::Typescript => ("npm install", "npm test", "npm install PACKAGE"),
+        ProjectKind::Chat => ("npm install", "npm run check", "npm install PACKAGE"),
     };
     let mut steps = Vec::new();
     let has_own_manifest = |file: &PlannedFile| matches!(file.action, Action::Keep) && file.path.ends_with(PYPROJECT);
@@ -177,14 +195,25 @@ fn tell_next_steps(arguments: &Init, planned: &[PlannedFile], output: &Output) {
         // If npm has installed this program, it is not on the `PATH`.
         let is_from_npm = planned.iter().any(|file| matches!(file.action, Action::Extend(_)));
         let quorla = if is_from_npm { "npx quorla" } else { "quorla" };
-        let install = if matches!(arguments.language, Language::Typescript) { "npm install && " } else { "" };
-        steps.extend([
-            (format!("{quorla} dev"), "start a cluster, in another terminal"),
-            (format!("{quorla} apply {SERVICE} --watch"), "deploy the worker, and again at each change"),
-            (format!(r#"{quorla} call order '["tea", "cake"]'"#), "call its function, in a third terminal"),
-            (format!("{install}{test}"), "run the tests, without a cluster"),
-            (add.to_owned(), "add a dependency"),
-        ]);
+        let install = if matches!(arguments.kind, ProjectKind::Python) { "" } else { "npm install && " };
+        steps.push((format!("{quorla} dev"), "start a cluster, in another terminal"));
+        if matches!(arguments.kind, ProjectKind::Chat) {
+            steps.extend([
+                (format!("{quorla} secret set openai"), "store the key of the provider in models.toml"),
+                (format!("{quorla} apply models.toml"), "define the model"),
+                (format!("{quorla} apply {SERVICE} page.toml --wait"), "deploy the agent and its page"),
+                (format!("{quorla} token create --name ann"), "create the token that the page asks for"),
+                (format!("{quorla} service info chat-page"), "show the address of the page"),
+                (format!("{install}{test}"), "check the types"),
+            ]);
+        } else {
+            steps.extend([
+                (format!("{quorla} apply {SERVICE} --watch"), "deploy the worker, and again at each change"),
+                (format!(r#"{quorla} call order '["tea", "cake"]'"#), "call its function, in a third terminal"),
+                (format!("{install}{test}"), "run the tests, without a cluster"),
+            ]);
+        }
+        steps.push((add.to_owned(), "add a dependency"));
     }
     let is_here = arguments.directory == Path::new(".");
     let place = if is_here { "this directory".to_owned() } else { arguments.directory.display().to_string() };

@@ -4,7 +4,7 @@ use quorla_client_sources::{LICENSE, Library, PYTHON, TYPESCRIPT};
 use serde_json::{Map, Value, json};
 use toml::Table;
 
-use super::Language;
+use super::ProjectKind;
 
 /// Where a project has the library.
 pub(super) const DIRECTORY: &str = "vendor/quorla";
@@ -18,10 +18,10 @@ const PYTHON_TEST_EXTRAS: [&str; 2] = ["test", "api"];
 const NPM_COMMAND: &str = "#!/usr/bin/env node\nimport \"./dist/node/command.js\";\n";
 
 /// Paths within [`DIRECTORY`], and their content. The schema of definition files is among them, so that it is renewed with the library.
-pub(super) fn files(language: Language) -> Vec<(&'static str, String)> {
-    let (library, mut files) = match language {
-        Language::Python => (&PYTHON, vec![("pyproject.toml", python_manifest(&PYTHON))]),
-        Language::Typescript => {
+pub(super) fn files(kind: ProjectKind) -> Vec<(&'static str, String)> {
+    let (library, mut files) = match kind {
+        ProjectKind::Python => (&PYTHON, vec![("pyproject.toml", python_manifest(&PYTHON))]),
+        ProjectKind::Typescript | ProjectKind::Chat => {
             (&TYPESCRIPT, vec![("package.json", npm_manifest(&TYPESCRIPT)), ("command.js", NPM_COMMAND.to_owned())])
         }
     };

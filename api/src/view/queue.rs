@@ -99,25 +99,43 @@ impl QueueView {
 /// Written by hand, because a derive can't leave a field out of JSON alone.
 impl Serialize for QueueView {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // Every field is named, so that a new one does not compile until it is written.
+        let Self {
+            name,
+            paused,
+            waiting,
+            held,
+            pausing,
+            running,
+            stopping,
+            oldest_waiting_ms,
+            oldest_unsought,
+            flow,
+            delayed,
+            limits,
+            fair_by,
+            retention_ms,
+            tripped,
+        } = self;
         let is_binary = !serializer.is_human_readable();
         let mut fields = serializer.serialize_struct("QueueView", 14 + usize::from(is_binary))?;
-        fields.serialize_field("name", &self.name)?;
-        fields.serialize_field("paused", &self.paused)?;
-        fields.serialize_field("waiting", &self.waiting)?;
-        fields.serialize_field("held", &self.held)?;
+        fields.serialize_field("name", name)?;
+        fields.serialize_field("paused", paused)?;
+        fields.serialize_field("waiting", waiting)?;
+        fields.serialize_field("held", held)?;
         if is_binary {
-            fields.serialize_field("pausing", &self.pausing)?;
+            fields.serialize_field("pausing", pausing)?;
         }
-        fields.serialize_field("running", &self.running)?;
-        fields.serialize_field("stopping", &self.stopping)?;
-        fields.serialize_field("oldest_waiting_ms", &self.oldest_waiting_ms)?;
-        fields.serialize_field("oldest_unsought", &self.oldest_unsought)?;
-        fields.serialize_field("flow", &self.flow)?;
-        fields.serialize_field("delayed", &self.delayed)?;
-        fields.serialize_field("limits", &self.limits)?;
-        fields.serialize_field("fair_by", &self.fair_by)?;
-        fields.serialize_field("retention_ms", &self.retention_ms)?;
-        fields.serialize_field("tripped", &self.tripped)?;
+        fields.serialize_field("running", running)?;
+        fields.serialize_field("stopping", stopping)?;
+        fields.serialize_field("oldest_waiting_ms", oldest_waiting_ms)?;
+        fields.serialize_field("oldest_unsought", oldest_unsought)?;
+        fields.serialize_field("flow", flow)?;
+        fields.serialize_field("delayed", delayed)?;
+        fields.serialize_field("limits", limits)?;
+        fields.serialize_field("fair_by", fair_by)?;
+        fields.serialize_field("retention_ms", retention_ms)?;
+        fields.serialize_field("tripped", tripped)?;
         fields.end()
     }
 }

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import guide
 import pytest
-from cluster import PROGRAM, tries
+from cluster import PROGRAM
 from formats import TABLE, Formats
 from needs import require
 from provider import Provider
@@ -106,8 +106,6 @@ def finish_steps(machine: Machine) -> None:
 
 def finish_race_and_agent(machine: Machine) -> None:
     machine.environment["OPENAI_API_KEY"] = "unused"
-    # Until its lease has expired, the killed node's worker for models can get a request, which then fails with 503.
-    assert any(machine.show("worker", "list") == [] for _ in tries())
     with Provider() as provider, machine.process([sys.executable, str(STORED / "waiting.py")]):
         provider.script("gpt-4", "I have told Ann.")
         models = machine.directory / "models.toml"

@@ -180,9 +180,9 @@ impl<'a> ModelExchange<'a> {
     }
 
     async fn make_room(&self) -> ModelResult<()> {
-        let ModelAnswers { models, workers, about, .. } = self.answers;
+        let ModelAnswers { models, workers, ledger, about, .. } = self.answers;
         let open = || async {
-            let opened = models.workers.make_room(models.open.count(), workers, about).await;
+            let opened = models.workers.make_room(models.open.count(), workers, ledger, about).await;
             if opened == Err(OpenError::Closing) && self.series.is_some() {
                 // The node is stopping, and will move the calling job. An error would make it fail instead.
                 tokio::select! {

@@ -14,14 +14,15 @@ use quorla_actors::{
     workers::{OpenError, Opening, SessionOrder, WorkerSession, Workers},
 };
 use quorla_api::{
-    CallEnd, CallOutcome, JobFailure, JobId, MODEL_FUNCTION, Payload, Saved, TeamId,
+    CallEnd, CallOutcome, JobFailure, JobId, MODEL_FUNCTION, Payload, ReadLevel, Saved, TeamId,
     limits::{FUNCTION_LABEL_PREFIX, SLOTS_MAX, WORK_MS_MAX},
 };
-use quorla_ledger::ids::Fence;
+use quorla_ledger::{command::Command, ids::Fence};
 use quorla_node_base::{clock::millis, tasks::Tasks};
 use tokio::{sync::oneshot, time::Instant};
 
-use crate::{About, worker};
+use super::ATTEMPT;
+use crate::{About, handle::LedgerHandle, result::ApiResult, worker};
 
 const NO_CALLER: &str = "the caller of this request is gone; a request to a model can only be sent again by its caller";
 
@@ -71,12 +72,22 @@ impl ModelWorkers {
     }
 
     /// Opens workers until they have slots for this many requests.
-    pub(super) async fn make_room(&self, requests: usize, workers: &Workers, node: &About) -> Result<(), OpenError> {
+    pub(super) async fn make_room(
+        &self,
+        requests: usize,
+        workers: &Workers,
+        ledger: &LedgerHandle,
+        node: &About,
+    ) -> Result<(), OpenError> {
         let wanted = requests.div_ceil(usize::try_from(SLOTS_MAX).expect("a worker's slots fit memory"));
         let has_room = || lock(&self.shared.sessions).len() >= wanted;
         while !has_room() {
             let _turn = self.opening.lock().await;
             if !has_room() {
+                let is_first = lock(&self.shared.sessions).is_empty();
+                if is_first && !workers.is_closing() {
+                    retire_former(ledger, node).await.map_err(|_| OpenError::NoAnswer)?;
+                }
                 let session = workers.open(opening(node)).await?;
                 lock(&self.shared.sessions).push(Arc::clone(&session));
                 self.shared.tasks.spawn_for_request(Arc::clone(&self.shared).serve(session));
@@ -187,6 +198,28 @@ impl Drop for ModelCall {
     }
 }
 
+/// Keeps requests from the workers that this node had before it was killed or lost its lease. The ledger has them until their
+/// leases expire, and a request that is placed on one of them fails.
+async fn retire_former(ledger: &LedgerHandle, node: &About) -> ApiResult<()> {
+    ledger.reach(ATTEMPT, ReadLevel::Linearizable).await?;
+    let label = label();
+    let commands: Vec<Command> = ledger.inspect(|ledger| {
+        let all = ledger.workers().map(|worker| worker.record());
+        let former = all.filter(|worker| !worker.retiring && worker.labels.get(&label) == Some(&node.node));
+        former.map(|worker| Command::RetireNode { node: worker.id, epoch: worker.epoch }).collect()
+    });
+    for command in commands {
+        // A refusal means that its lease has expired meanwhile.
+        ledger.propose(ATTEMPT, &command).await?;
+    }
+    Ok(())
+}
+
+/// The label by which a worker offers the function of models.
+fn label() -> String {
+    format!("{FUNCTION_LABEL_PREFIX}{MODEL_FUNCTION}")
+}
+
 fn opening(node: &About) -> Opening {
     let id: u128 = rand::random();
     Opening {
@@ -194,7 +227,7 @@ fn opening(node: &About) -> Opening {
         owner: node.key.0,
         name: format!("models/{}/{:06x}", node.node, id & 0xff_ffff),
         slots: SLOTS_MAX,
-        labels: BTreeMap::from([(format!("{FUNCTION_LABEL_PREFIX}{MODEL_FUNCTION}"), node.node.clone())]),
+        labels: BTreeMap::from([(label(), node.node.clone())]),
         instance: None,
         team: TeamId::DEFAULT,
         sources: None,

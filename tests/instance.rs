@@ -3,12 +3,13 @@
 //! It has no handler for SIGTERM, so whatever is open when the signal comes is lost, and a test sees that.
 //!
 //! With the word `broken`, it fails all requests and calls but its health check. With `picky`, it serves only the host `x`.
+//! With `timed`, its worker also offers a function with a schedule.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorla_client::Options;
 use quorla_client::worker::{Failure, Job, Worker};
+use quorla_client::{Missed, Options, Schedule, Times};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::net::{TcpListener, TcpStream};
@@ -74,6 +75,11 @@ async fn answer_with_word(mut writer: OwnedWriteHalf, path: Option<&str>, word: 
 }
 
 async fn work(word: String) -> anyhow::Result<()> {
+    let mut worker = Worker::new(Options::from_env()?).slots(16);
+    if word == "timed" {
+        let each_second = Schedule { times: Times::EveryMs(1_000), timezone: None, missed: Missed::Once };
+        worker = worker.handle("tick", |_: Job<()>| async { Ok::<_, Failure>(()) }).schedule("tick", each_second);
+    }
     let say = move |job: Job<u64>| {
         let word = word.clone();
         async move {
@@ -81,7 +87,7 @@ async fn work(word: String) -> anyhow::Result<()> {
             if word == BROKEN { Err(Failure::new(BROKEN)) } else { Ok(word) }
         }
     };
-    Ok(Worker::new(Options::from_env()?).slots(16).handle("say", say).run(std::future::pending()).await?)
+    Ok(worker.handle("say", say).run(std::future::pending()).await?)
 }
 
 #[tokio::main(flavor = "current_thread")]

@@ -4,6 +4,8 @@
 //! message may be lost, repeated or reordered (R15). So each names its epoch, and each order of the leader also names
 //! the ledger index at which it was read, which reveals late ones. The enums are append-only.
 
+use std::collections::BTreeMap;
+
 use quorla_ledger::{
     command::EndAttempt,
     ids::{Epoch, Fence, JobId, NodeId},
@@ -167,18 +169,22 @@ pub struct Work {
     /// For a call: how large its result and state may be.
     #[serde(default)]
     pub value_limits: Option<quorla_api::ValueLimits>,
+    /// For a call: its context.
+    #[serde(default)]
+    pub context: BTreeMap<String, String>,
 }
 
 impl Work {
-    /// The bytes of its input and its state.
+    /// The bytes of its input, its state and its context.
     pub(crate) fn input_bytes(&self) -> usize {
-        self.program.stdin.len() + self.state.as_ref().map_or(0, Vec::len)
+        self.program.stdin.len() + self.state.as_ref().map_or(0, Vec::len) + quorla_api::context_bytes(&self.context)
     }
 }
 
 impl From<JobSpec> for Work {
     fn from(spec: JobSpec) -> Self {
         let has_default_limit = spec.program.options.has_stronger_defaults();
+        let is_call = spec.demand.calls_function();
         Self {
             program: spec.program,
             kill: spec.kill,
@@ -200,6 +206,7 @@ impl From<JobSpec> for Work {
             workspace_start: None,
             reserved_memory_bytes: if has_default_limit { spec.demand.resources.memory.0 } else { 0 },
             value_limits: None,
+            context: if is_call { spec.context } else { BTreeMap::new() },
         }
     }
 }

@@ -7,6 +7,7 @@
 mod after;
 mod check;
 mod constraint;
+mod context;
 mod counted;
 mod function;
 mod hosts;
@@ -33,6 +34,7 @@ use serde::{Deserialize, Serialize};
 
 pub use after::{After, ParseWhenError, When};
 pub use constraint::{Constraint, LabelRule, ParseConstraintError};
+pub use context::{context_bytes, context_fault};
 pub use counted::{ChosenResources, CountedResources, CountedResourcesError, GPU};
 pub use function::Function;
 pub use hosts::AllowedHost;
@@ -41,7 +43,9 @@ pub use network::{Network, NetworkValue};
 pub use network_use::{HostRefusal, NetworkUse, RefusedHost};
 pub use notify::notify_receiver;
 pub use notify::options::{Notify, NotifyFormat, NotifyOn, NotifyOptions};
-pub use policy::{Backoff, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts, why_uncached};
+pub use policy::{
+    Backoff, KillSignal, Limits, Resources, Restart, RetryPolicy, Timeouts, UNIQUE_AND_REPLACE, why_uncached,
+};
 pub use read::{Place, ReadJobError};
 pub use sandbox::ImageRef;
 pub use secrets::check_job_secrets;
@@ -244,6 +248,14 @@ pub struct JobRequest {
     /// processes. Default: only in a sandbox with the network `cluster`, a list of hosts or a workspace.
     #[serde(default)]
     pub seccomp: Option<bool>,
+    /// While an equal job waits or runs, no job is created, and the caller gets that one. Equal jobs have the same queue, name,
+    /// function and `key`; without a key, also the same command and input. Default: that of the function, or false.
+    #[serde(default)]
+    pub unique: Option<bool>,
+    /// Texts that its function and its steps get beside the input, such as the id of a request; at most 8 KiB. They don't make
+    /// two jobs or steps differ. Default: none.
+    #[serde(default)]
+    pub context: BTreeMap<String, String>,
 }
 
 one_member::impl_serde!(JobRequest);
@@ -319,6 +331,20 @@ impl JobRequest {
     #[must_use]
     pub fn replace(mut self) -> Self {
         self.replace = true;
+        self
+    }
+
+    /// Drops it while an equal job waits or runs. The caller then gets that job.
+    #[must_use]
+    pub fn unique(mut self) -> Self {
+        self.unique = Some(true);
+        self
+    }
+
+    /// Adds a text to the context that its function and its steps get.
+    #[must_use]
+    pub fn context(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.context.insert(name.into(), value.into());
         self
     }
 

@@ -32,6 +32,8 @@ pub const LABELS_MAX: usize = 32;
 pub const LABEL_NAME_BYTES_MAX: usize = 256;
 /// Bytes of one label's value.
 pub const LABEL_VALUE_BYTES_MAX: usize = 256;
+/// Bytes of the context that a job is submitted with, names and values together.
+pub const CONTEXT_BYTES_MAX: usize = 8 * 1024;
 /// The label that names the zone of a node. By default, voters and instances are spread over its values.
 pub const ZONE_LABEL: &str = "zone";
 /// Nodes and workers set the labels with this prefix to describe themselves. Users set other labels.
@@ -273,6 +275,10 @@ pub const PUT_ITEMS_BYTES_MAX: usize = 1024 * 1024;
 pub const WRITE_BYTES_MAX: usize = 256 * 1024;
 /// Functions that one worker may offer.
 pub const FUNCTIONS_MAX: usize = 1_000;
+/// Functions with a schedule in one version of a service.
+pub const FUNCTION_SCHEDULES_MAX: usize = 100;
+/// Bytes of the schedule of a function, in its binary encoding.
+pub const FUNCTION_SCHEDULE_BYTES_MAX: usize = 512;
 /// Functions whose descriptions a cluster keeps.
 pub const FUNCTIONS_KEPT_MAX: usize = 10_000;
 /// Bytes of all these descriptions, with their earlier versions.

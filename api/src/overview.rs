@@ -57,7 +57,7 @@ pub struct StuckGroup {
     pub jobs: u64,
     /// One of the oldest of them.
     pub job: Option<JobId>,
-    /// The name of that job; for `no_worker`, of the function.
+    /// The name of that job; for `no_worker` and `does_not_stop`, of the function.
     pub name: Option<String>,
     /// Their queue.
     pub queue: String,
@@ -96,6 +96,8 @@ pub enum StuckReason {
     InstancesKeepFailing,
     /// The undo of a step has failed, or has not run because it is unknown whether the step has taken effect.
     UndoFailed,
+    /// Calls were asked to stop, and still run after their grace period.
+    DoesNotStop,
 }
 
 /// The questions without an answer.
@@ -161,7 +163,9 @@ impl StuckGroup {
     pub fn what(&self) -> String {
         match (&self.name, self.jobs, self.reason) {
             (Some(name), 1, _) => name.clone(),
-            (Some(function), calls, StuckReason::NoWorker) => format!("{calls} calls of {function}"),
+            (Some(function), calls, StuckReason::NoWorker | StuckReason::DoesNotStop) => {
+                format!("{calls} calls of {function}")
+            }
             (Some(step), undos, StuckReason::UndoFailed) => format!("{undos} undos of {step}"),
             (None, 1, _) => format!("1 job in {}", self.queue),
             (_, jobs, _) => format!("{jobs} jobs in {}", self.queue),

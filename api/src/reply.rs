@@ -12,7 +12,7 @@ use crate::graph::GraphSubmitted;
 use crate::ids::JobId;
 use crate::key::KeyReply;
 use crate::model::ModelReply;
-use crate::overview::OverviewReply;
+use crate::overview::{OverviewReply, StuckReason};
 use crate::queue::QueueReply;
 use crate::refusal::ErrorBody;
 use crate::role::TokenRole;
@@ -38,6 +38,22 @@ pub struct Response {
     pub applied_index: u64,
     /// The reply, or the refusal.
     pub outcome: Result<Reply, ErrorBody>,
+}
+
+impl Response {
+    /// Leaves out the rows that a client with this version of the protocol can't read, so that it still gets the others.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn readable_in(mut self, version: u16) -> Self {
+        if version < 5
+            && let Ok(Reply::Overview(OverviewReply::Stuck(stuck))) = &mut self.outcome
+        {
+            let all = stuck.groups.len();
+            stuck.groups.retain(|group| group.reason != StuckReason::DoesNotStop);
+            stuck.more |= stuck.groups.len() < all;
+        }
+        self
+    }
 }
 
 /// The reply to a successful request.
@@ -227,9 +243,9 @@ impl Welcome {
 /// A job is accepted: on fsynced disk on a majority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Submitted {
-    /// The job's id. It differs from the requested id if the idempotency key was already in use.
+    /// The job's id. It differs from the requested id if `existing` is set.
     pub job_id: JobId,
-    /// Whether an idempotency key led to a job that was accepted before under another id.
+    /// Whether an idempotency key or `unique` led to a job that was accepted before under another id.
     pub existing: bool,
 }
 

@@ -126,6 +126,7 @@ impl SkipReason {
             Self::Missed => "missed during an outage",
             Self::Changed => "the schedule was paused or changed",
             Self::RunIsWaiting => "an earlier run had not started yet",
+            Self::EqualJobIsLive => "an equal job had not ended yet",
             Self::ClusterIsFull => "the cluster had reached a limit on jobs or queues",
             Self::Paused => "the definition was paused",
             Self::SignatureIsWrong => "the signature of the webhook was wrong or missing",

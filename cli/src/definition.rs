@@ -185,6 +185,8 @@ fn comments(view: &DefinitionView, now_ms: u64) -> String {
     let mut table = Table::pairs();
     table.pair("version", format!("{} of {}", view.version, view.summary.version));
     table.pair("applied", format!("{} by {}", date(view.applied_ms), quorla_client::words::who(&view.applied_by)));
+    table
+        .maybe("declared by", view.declared_by.as_ref().map(|service| format!("the workers of the service {service}")));
     list::add_state(&mut table, &view.summary, now_ms);
     table.cells().iter().map(|row| format!("# {}\n", row.join(": "))).collect()
 }

@@ -193,6 +193,7 @@ mod tests {
             cached_from: None,
             cached_tasks: None,
             workspace: None,
+            progress: None,
             not_cached: None,
             failure: None,
             left_out_steps: Vec::new(),

@@ -130,6 +130,7 @@ fn add_defaults(table: &mut Table, defaults: &FunctionDefaults) {
     table.maybe("job timeout", timeouts.job_ms.map(span));
     table.maybe("kill grace", defaults.kill_grace_ms.map(span));
     table.maybe("debounce", defaults.debounce_ms.map(span));
+    table.maybe("unique", defaults.unique.then_some("yes"));
     table.maybe("cache", defaults.cache_ms.map(span));
     table.maybe("budget", defaults.budget);
     for (name, value) in &defaults.labels {

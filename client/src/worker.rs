@@ -48,7 +48,7 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, try_join_all};
 use quorla_api::limits::SLOTS_MAX;
-use quorla_api::{ErrorBody, ErrorCode, Function, FunctionDescription, OpenWorker, RequestId};
+use quorla_api::{ErrorBody, ErrorCode, Function, FunctionDescription, OpenWorker, RequestId, Schedule};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
@@ -73,6 +73,8 @@ const DRAIN_WITHIN: Duration = Duration::from_secs(30);
 const KILL_GRACE: &str = "QUORLA_KILL_GRACE_MS";
 /// The part of that period that is left for stopping the other calls, and for the last reports.
 const LAST_REPORTS: Duration = Duration::from_secs(2);
+/// The variable with the name of the service whose instance this program is.
+const SERVICE: &str = "QUORLA_SERVICE";
 
 /// The builder of a worker: a program that offers functions to the cluster.
 #[must_use = "a worker does nothing until it runs"]
@@ -88,6 +90,8 @@ pub struct Worker {
     /// The functions with slots of their own.
     apart: Vec<(u32, Offer)>,
     descriptions: Vec<FunctionDescription>,
+    /// By the name of the function.
+    schedules: BTreeMap<String, Schedule>,
 }
 
 impl Worker {
@@ -105,6 +109,7 @@ impl Worker {
             offers: Vec::new(),
             apart: Vec::new(),
             descriptions: Vec::new(),
+            schedules: BTreeMap::new(),
         }
     }
 
@@ -189,6 +194,13 @@ impl Worker {
         self
     }
 
+    /// Lets the cluster call a function that it offers at these times, with the input `null`. The schedule exists while a service
+    /// has this worker deployed. Any other worker, such as one on a laptop, leaves the schedules as they are.
+    pub fn schedule(mut self, function: impl Into<String>, schedule: Schedule) -> Self {
+        self.schedules.insert(function.into(), schedule);
+        self
+    }
+
     /// Runs until `until` resolves. Then it takes no new calls, lets running ones finish, reports them, and
     /// deregisters.
     ///
@@ -215,6 +227,7 @@ impl Worker {
     async fn work(self, stopped: oneshot::Receiver<()>) -> Result<(), Error> {
         let options = self.options.clone();
         let descriptions = self.descriptions.clone();
+        let scheduled: Vec<String> = self.schedules.keys().cloned().collect();
         let plans = self.plans();
         if plans.is_empty() {
             let body = ErrorBody::new(ErrorCode::InvalidRequest, "open a worker: it offers no function");
@@ -225,6 +238,17 @@ impl Worker {
             let message = format!("open a worker: it describes {}, and does not offer it in that version", other.name);
             let body = ErrorBody::new(ErrorCode::InvalidRequest, message);
             return Err(body.hint("Give Worker::handle and Worker::describe the same name and version.").into());
+        }
+        if let Some(name) = scheduled.iter().find(|name| plans.iter().all(|plan| !plan.offers.contains_key(*name))) {
+            let message = format!("open a worker: it has a schedule for {name}, and does not offer that function");
+            let body = ErrorBody::new(ErrorCode::InvalidRequest, message);
+            return Err(body.hint("Give Worker::handle and Worker::schedule the same name.").into());
+        }
+        if !scheduled.is_empty() && std::env::var_os(SERVICE).is_none() {
+            tracing::warn!(
+                "the schedules of {} take effect only if this worker runs as a service",
+                scheduled.join(", ")
+            );
         }
         let until = stopped.map(drop).shared();
         let home = tokio::select! {
@@ -237,13 +261,15 @@ impl Worker {
 
     /// One for the functions that share slots, and one for each that has its own.
     fn plans(self) -> Vec<WorkerPlan> {
-        let Self { name, slots, ahead, labels, drain_within, offers, apart, mut descriptions, .. } = self;
+        let Self { name, slots, ahead, labels, drain_within, offers, apart, mut descriptions, schedules, .. } = self;
         descriptions.retain(|described| described.source.is_some() && described.version.is_none());
         let drain_ms = u64::try_from(drain_within.as_millis()).unwrap_or(u64::MAX);
         let plan = |name: String, slots: u32, offers: Vec<Offer>| {
             let is_offered = |it: &&FunctionDescription| offers.iter().any(|offer| offer.function == it.function());
             let sources = descriptions.iter().filter(is_offered);
+            let own = schedules.iter().filter(|(name, _)| offers.iter().any(|offer| offer.function.name == **name));
             let opening = OpenWorker {
+                schedules: own.map(|(name, schedule)| (name.clone(), schedule.clone())).collect(),
                 reads_files: true,
                 sources: Some(sources.filter_map(|it| Some((it.name.clone(), it.source.clone()?))).collect()),
                 worker: RequestId::from_u128(0),

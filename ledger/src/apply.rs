@@ -52,6 +52,7 @@ pub(crate) mod token;
 pub(crate) mod transaction;
 pub(crate) mod trigger;
 pub(crate) mod trust;
+mod unique;
 pub(crate) mod upload;
 
 use self::{policy::Policy, transaction::Transaction};

@@ -98,11 +98,16 @@ impl JobRecord {
 
     /// R113: whether a new job with `replace` cancels this holder of its key. A second cancel would stop its clean-up steps.
     fn yields_to(&self, new: &Self) -> bool {
-        let is_ending = matches!(self.state, JobState::Closing { .. })
-            || matches!(self.stop_cause(), Some(StopCause::Cancel | StopCause::JobTimeout));
         let is_alike = self.name == new.name && self.demand.function() == new.demand.function();
         let has_process = self.extras.as_ref().is_none_or(|extras| extras.has_process());
-        is_alike && has_process && !is_ending && self.replaced_by().is_none() && self.clean_up().is_none()
+        is_alike && has_process && !self.is_winding_down() && self.clean_up().is_none()
+    }
+
+    /// Whether it is live, but can get no result any more.
+    pub(crate) fn is_winding_down(&self) -> bool {
+        matches!(self.state, JobState::Closing { .. })
+            || matches!(self.stop_cause(), Some(StopCause::Cancel | StopCause::JobTimeout))
+            || self.replaced_by().is_some()
     }
 }
 

@@ -9,8 +9,9 @@ use crate::{
     ids::{JobId, Principal, TeamId},
     ledger::Ledger,
     record::{JobRecord, JobState, Pause},
+    reply::Refusal,
     run::PlannedStep,
-    spec::JobSpec,
+    spec::{JobSpec, check::SpecFault},
     units::{Bytes, Millis},
 };
 
@@ -50,6 +51,9 @@ pub struct DefinitionRecord {
     /// The services and functions that its current version needs.
     #[serde(default)]
     pub needs: Vec<String>,
+    /// The service whose workers declare it, if it is the schedule of a function (R174).
+    #[serde(default)]
+    pub declared_by: Option<String>,
 }
 
 /// What is left of a run after retention has removed its job.
@@ -198,6 +202,18 @@ impl DefinitionRecord {
     pub fn check_version(&self, expected: Option<u32>) -> Result<(), DefinitionRefusal> {
         let other = expected.filter(|expected| *expected != self.version);
         other.map_or(Ok(()), |expected| Err(DefinitionRefusal::VersionDiffers { expected, current: self.version }))
+    }
+
+    /// R174: checks that a client may apply, roll back or remove it.
+    ///
+    /// # Errors
+    /// If it is the schedule of a function. The leader would undo the change.
+    pub fn check_not_declared(&self) -> Result<(), Refusal> {
+        let Some(service) = &self.declared_by else { return Ok(()) };
+        let name = &self.name;
+        Err(Refusal::SpecIsInvalid(SpecFault::Invalid(format!(
+            "{name} is the schedule of a function; change it in the code of the service {service}, or pause it"
+        ))))
     }
 
     /// Its schedule, if it has one.

@@ -142,8 +142,11 @@ impl JobSpec {
         for (name, value) in &defaults.labels {
             self.labels.entry(name.clone()).or_insert_with(|| value.clone());
         }
-        if self.key.is_some() {
+        if self.key.is_some() && !self.is_unique() {
             self.debounce_ms = self.debounce_ms.or(defaults.debounce_ms);
+        }
+        if defaults.unique && !self.replace && self.debounce_ms.is_none() {
+            self.unique = self.unique.or(Some(true));
         }
         self.budget = self.budget.take().or_else(|| defaults.budget.map(Box::new));
         if self.why_uncached().is_none() {

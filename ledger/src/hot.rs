@@ -27,6 +27,7 @@ pub(crate) mod shares;
 pub(crate) mod steps;
 pub(crate) mod teams;
 mod timers;
+mod unique;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -79,6 +80,7 @@ pub(crate) struct Hot {
     pub(crate) keys: Keys,
     pub(crate) functions: Functions,
     pub(crate) debounced: Debounced,
+    pub(crate) unique: unique::UniqueJobs,
     pub(crate) equals: Equals,
     pub(crate) dependents: Dependents,
     pub(crate) definitions: Definitions,
@@ -204,6 +206,7 @@ impl Hot {
             self.index_dependent(record);
             self.quotas.put(record);
             self.debounced.put(record);
+            self.unique.put(record);
             let equals = self.equals.put(record);
             self.settle_equals(equals);
             self.restarting.extend(record.has_restarted_often().then_some(record.id));
@@ -283,6 +286,7 @@ impl Hot {
         self.definitions.remove_run(id);
         self.quotas.remove(id);
         self.debounced.remove(id);
+        self.unique.remove(id);
         self.receivers.remove(id);
         self.budgets.remove_job(id);
         let equals = self.equals.remove(id);

@@ -43,6 +43,9 @@ pub struct AttemptEnd {
     /// Its directory, if it has a workspace. That becomes a version (R145), and is not part of the job's history.
     #[serde(default)]
     pub workspace: Option<Box<FilesDigest>>,
+    /// The last progress of a call. The ledger moves it to the attempt's record.
+    #[serde(default)]
+    pub progress: Option<Box<Progress>>,
 }
 
 /// A failed function's advice about retrying.
@@ -87,6 +90,7 @@ impl AttemptEnd {
             cached_from: None,
             network: None,
             workspace: None,
+            progress: None,
         }
     }
 

@@ -12,6 +12,7 @@ mod load;
 mod next;
 mod rollout;
 mod scaling;
+mod schedules;
 mod steering;
 mod versions;
 mod view;
@@ -24,6 +25,7 @@ pub use directory::{Directory, Draining, Endpoint, ListedService};
 pub use instance::{Duty, Instance, InstanceTerms, ServicePart, WorkerOf};
 pub use load::{InstanceLoad, Load, Loads};
 pub use quorla_api::{CountReason, Instances, Probe, Route, UpdatePolicy};
+pub use schedules::{CodeSchedules, DeclareSchedules, DefineSchedule, ScheduleChange, check_schedule};
 use serde::{Deserialize, Serialize};
 pub use steering::{DecisionTime, Steering};
 pub use versions::Keeping;
@@ -92,6 +94,9 @@ pub struct ServiceRecord {
     /// Changes for which no update has begun yet (R114).
     #[serde(default)]
     pub changed: Option<PendingChanges>,
+    /// The schedules that its workers have declared, for each code that may still be deployed (R174).
+    #[serde(default)]
+    pub schedules: Vec<CodeSchedules>,
 }
 
 /// The fields of one version that decisions need. Its job stays on disk.
@@ -240,6 +245,7 @@ impl ServiceRecord {
             troubles: Vec::new(),
             spared: Vec::new(),
             changed: None,
+            schedules: Vec::new(),
         };
         record.fit_count(now);
         record

@@ -9,6 +9,7 @@ mod layout;
 mod sandbox;
 
 use std::{
+    borrow::Cow,
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
 };
@@ -105,6 +106,12 @@ pub struct JobSpec {
     /// The beginning of its input, if it shares that with other jobs. Only requests to models have it.
     #[serde(default)]
     pub shared_input: Option<Box<crate::shared_input::SharedInput>>,
+    /// Whether it is dropped while an equal job is live (R172). `None`: as its function says.
+    #[serde(default)]
+    pub unique: Option<bool>,
+    /// Texts for its function and its steps. No digest covers them (R173).
+    #[serde(default)]
+    pub context: BTreeMap<String, String>,
 }
 
 /// What a job needs of a node: jobs with equal demands are interchangeable for placement.
@@ -168,6 +175,22 @@ pub enum Lack {
         /// How many.
         missing: u32,
     },
+}
+
+impl JobSpec {
+    /// R173: what the digest of its request covers. A repeated request usually has another context.
+    pub(crate) fn without_context(&self) -> Cow<'_, Self> {
+        match self.context.is_empty() {
+            true => Cow::Borrowed(self),
+            false => Cow::Owned(Self { context: BTreeMap::new(), ..self.clone() }),
+        }
+    }
+
+    /// Whether it is dropped while an equal job is live.
+    #[must_use]
+    pub const fn is_unique(&self) -> bool {
+        matches!(self.unique, Some(true))
+    }
 }
 
 impl Demand {

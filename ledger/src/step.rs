@@ -67,7 +67,7 @@ pub struct StepList {
 pub struct ListNotes {
     /// The attempt that the next two fields are about.
     pub fence: Fence,
-    /// Whether its job has labels for steps to inherit, if that is known.
+    /// Whether its job has labels or a context for steps to inherit, if that is known.
     pub has_labels: Option<bool>,
     /// Set if it has fetched the steps in bulk: the numbers of those that it has not used, in order.
     pub unused: Option<Vec<u32>>,

@@ -1,4 +1,5 @@
-//! Finds the jobs that wait for a person: open questions, paused and restarting jobs, and lines that no node or worker could take.
+//! Finds the jobs that wait for a person: open questions, paused and restarting jobs, calls that may hang, and lines that no
+//! node or worker could take.
 //!
 //! No cost here grows with the number of queued jobs.
 
@@ -10,7 +11,7 @@ use crate::{
     ledger::Ledger,
     limits::{RESTARTING_AFTER, SERVICE_STEADY},
     queues::QueueName,
-    record::JobRecord,
+    record::{JobRecord, JobState},
     reply::Rejection,
     spec::{Demand, Restart},
     units::{Millis, to_u64},
@@ -49,6 +50,18 @@ impl Ledger {
     pub fn restarting(&self, now: Millis) -> impl Iterator<Item = JobId> {
         let is_steady = move |record: &JobRecord| now.since(record.place().at) >= SERVICE_STEADY;
         self.hot.restarting.iter().copied().filter(move |job| !self.running(*job).is_some_and(|it| is_steady(it)))
+    }
+
+    /// The calls that are being stopped, and since when.
+    pub fn stopping_calls(&self) -> impl Iterator<Item = (Millis, &JobRecord)> {
+        let jobs = self
+            .workers()
+            .flat_map(|worker| worker.stopping().keys().filter_map(move |fence| worker.held().get(fence)));
+        jobs.filter_map(move |job| {
+            let record = &**self.running(*job)?;
+            let JobState::Stopping { since, .. } = record.state else { return None };
+            Some((since, record))
+        })
     }
 
     /// Questions without an answer, the oldest first. Jobs that sleep are not among them.

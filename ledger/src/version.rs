@@ -86,6 +86,8 @@ pub const SKIPS_ARE_NO_PROGRESS: u8 = 4;
 pub const LATE_DEFAULTS: u8 = 4;
 /// From this version on, a result and a state may have [`VALUE_BYTES_MAX`] together (R49).
 pub const LARGE_VALUES: u8 = 4;
+/// From this version on, the end of a call can have its last progress.
+pub const LAST_PROGRESS: u8 = 5;
 const _: () = assert!(OLDEST_VERSION <= COMMAND_VERSION, "this build knows it");
 
 impl Ledger {

@@ -27,6 +27,7 @@ fn worker(options: Options, gate: &Arc<Notify>) -> Worker {
             async move {
                 job.progress(0.5, "half");
                 gate.notified().await;
+                job.progress(1.0, job.context().get("request").cloned().unwrap_or_default());
                 Ok::<_, Failure>(())
             }
         })
@@ -51,16 +52,20 @@ async fn a_call_gives_its_result_or_why_there_is_none(trial: &Trial) {
     assert_eq!(ended.result.as_ref().map(|result| result.as_bytes()), Some(&b"2"[..]), "{ended:?}");
 }
 
-async fn whoever_looks_sees_how_far_a_call_is(trial: &Trial, gate: &Notify) {
-    let job = trial.client.submit(JobRequest::call("half", &()).unwrap()).await.unwrap().job_id;
+async fn a_unique_call_gets_its_context_and_shows_how_far_it_is(trial: &Trial, gate: &Notify) {
+    let call = |request: &str| JobRequest::call("half", &()).unwrap().unique().context("request", request);
+    let job = trial.client.submit(call("first")).await.unwrap().job_id;
     let half = Progress { permille: Some(500), message: "half".to_owned() };
     eventually_holds("its progress is seen", async || {
-        let view = trial.client.info(job).await.unwrap();
-        view.attempts.last().is_some_and(|attempt| attempt.progress.as_ref() == Some(&half))
+        trial.client.info(job).await.unwrap().progress.as_ref() == Some(&half)
     })
     .await;
+    let dropped = trial.client.submit(call("second")).await.unwrap();
+    assert_eq!((dropped.job_id, dropped.existing), (job, true));
     gate.notify_one();
-    assert_eq!(trial.ended(job).await.state, JobState::Succeeded);
+    let ended = trial.ended(job).await;
+    let last = Progress { permille: Some(1_000), message: "first".to_owned() };
+    assert_eq!((ended.state, ended.progress), (JobState::Succeeded, Some(last)));
 }
 
 async fn a_cancelled_call_is_asked_to_stop(trial: &Trial) {
@@ -81,7 +86,7 @@ async fn a_call_is_a_job_like_any_other() {
     };
     let claims = async {
         a_call_gives_its_result_or_why_there_is_none(&trial).await;
-        whoever_looks_sees_how_far_a_call_is(&trial, &gate).await;
+        a_unique_call_gets_its_context_and_shows_how_far_it_is(&trial, &gate).await;
         a_cancelled_call_is_asked_to_stop(&trial).await;
         let workers = trial.client.workers().await.unwrap();
         assert_eq!(workers.iter().map(|worker| worker.name.as_str()).collect::<Vec<_>>(), [WORKER]);

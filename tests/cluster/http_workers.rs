@@ -1,7 +1,7 @@
 //! Workers and clients that speak HTTP as PROTOCOL.md says: behind a load balancer, with a token that expires, and over a channel.
 
 use futures::{SinkExt as _, StreamExt as _};
-use quorla_client::{JobRequest, TokenRole, TokenTerms};
+use quorla_client::{JobId, JobRequest, TokenRole, TokenTerms};
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::{eventually, eventually_holds};
 use quorla_tests::http;
@@ -20,6 +20,7 @@ async fn a_worker_behind_a_load_balancer_outlives_its_token_and_a_channel_carrie
     let trial = Trial::start(with_short_leases(settings(3))).await;
     a_worker_keeps_its_call_at_any_node_and_after_its_token_has_expired(&trial).await;
     a_channel_answers_in_any_order_and_checks_its_token_for_each_request(&trial).await;
+    a_client_can_choose_the_id_of_a_job(&trial).await;
     trial.stop().await;
 }
 
@@ -113,6 +114,22 @@ async fn a_worker_keeps_its_call_at_any_node_and_after_its_token_has_expired(tri
     let report = json!({"ends": [{"job": job, "fence": fence, "outcome": {"done": "42"}}]});
     assert_eq!(nodes.post(&format!("{worker}/reports"), report).await, (204, Value::Null));
     assert_eq!(trial.ended(job).await.result.unwrap().as_bytes(), b"42");
+}
+
+async fn a_client_can_choose_the_id_of_a_job(trial: &Trial) {
+    let mut nodes = Balancer::with_token(trial, None, None).await;
+    let id = trial.client.draw_job_id();
+    let path = format!("/v1/jobs?id={id}");
+    for _ in 0..2 {
+        assert_eq!(
+            nodes.post(&path, json!({"command": ["true"]})).await,
+            (201, json!({"job_id": id, "existing": false}))
+        );
+    }
+    assert_eq!(nodes.post(&path, json!({"command": ["false"]})).await.0, 409);
+    let old = JobId::from_parts(id.time_ms() - 25 * 60 * 60 * 1_000, 1);
+    let (_, refusal) = nodes.post(&format!("/v1/jobs?id={old}"), json!({"command": ["true"]})).await;
+    assert!(refusal.to_string().contains("submit_is_too_old"), "{refusal}");
 }
 
 async fn a_channel_answers_in_any_order_and_checks_its_token_for_each_request(trial: &Trial) {

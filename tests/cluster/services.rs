@@ -8,6 +8,7 @@ mod outage;
 mod prometheus;
 mod restart;
 mod scaling;
+mod schedules;
 mod servers;
 mod stopping;
 mod updates;

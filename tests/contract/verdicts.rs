@@ -143,6 +143,9 @@ fn what_can_never_be_is_refused_alike() {
         ("a reserved prefix", with(|job| drop(job.env.insert("QUORLAX".into(), "1".into())))),
         ("a NUL in a variable", with(|job| drop(job.env.insert("K".into(), "\0".into())))),
         ("a NUL in a label", with(|job| drop(job.labels.insert("k".into(), "\0".into())))),
+        ("an empty name in the context", with(|job| drop(job.context.insert(String::new(), "1".into())))),
+        ("a large context", with(|job| drop(job.context.insert("k".into(), text(limits::CONTEXT_BYTES_MAX))))),
+        ("unique and replace", with(|job| (job.key, job.unique, job.replace) = (Some("k".into()), Some(true), true))),
     ];
     for (what, change) in rows {
         assert_eq!(verdict(what, &change), Some(ErrorCode::InvalidRequest), "{what}");

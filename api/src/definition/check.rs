@@ -51,6 +51,7 @@ impl Definition {
         self.on.as_ref().map_or(Ok(()), check_trigger)?;
         self.check_hook_options()?;
         self.check_needs()?;
+        self.check_unique()?;
         check_params(&self.params).map_err(at(Some("params")))?;
         self.retention_ms.map_or(Ok(()), crate::archive::check_retention).map_err(at(Some("retention")))?;
         self.check_size()?;
@@ -79,6 +80,16 @@ impl Definition {
             all.push(awaited);
         }
         all
+    }
+
+    /// R172: other triggers and steps would ignore it.
+    fn check_unique(&self) -> DefinitionCheckResult {
+        let may_be_unique = self.steps.is_empty() && matches!(self.on, Some(Trigger::Schedule(_)));
+        if !may_be_unique && self.jobs().any(|job| job.unique == Some(true)) {
+            let hint = "Use a key, so that runs wait for each other.";
+            return wrong("unique", "only a definition with a schedule and without steps can be unique", hint);
+        }
+        Ok(())
     }
 
     fn check_hook_options(&self) -> DefinitionCheckResult {
@@ -188,6 +199,7 @@ fn check_job(job: &JobRequest) -> DefinitionCheckResult {
         ("idempotency_key", job.idempotency_key.is_some()),
         ("tty", job.tty.is_some()),
         ("traceparent", job.traceparent.is_some()),
+        ("context", !job.context.is_empty()),
     ];
     match of_one_job.into_iter().find(|(_, is_set)| *is_set) {
         Some((key, _)) => wrong(key, format!("the job of a definition can't have `{key}`"), "Leave it out."),

@@ -166,6 +166,9 @@ pub struct DefinitionView {
     /// For a service: the first 100 definitions whose `needs` name it, or a function that nothing else offers.
     #[serde(default)]
     pub needed_by: Vec<String>,
+    /// The service whose workers declare it, if it is the schedule of a function.
+    #[serde(default)]
+    pub declared_by: Option<String>,
 }
 
 /// A page of the history of a definition.
@@ -262,6 +265,8 @@ pub enum SkipReason {
     PublisherIsLimited,
     /// The delivery was to become an event, but its body was no JSON, or had no usable key.
     BodyIsUnfit,
+    /// The job is unique, and an equal one had not ended.
+    EqualJobIsLive,
 }
 
 /// The next due times of a schedule.

@@ -37,6 +37,8 @@ pub struct FunctionDefaults {
     pub cache_ms: Option<u64>,
     /// The most that one call may spend, with its steps.
     pub budget: Option<Budget>,
+    /// Drops a call while an equal one waits or runs.
+    pub unique: bool,
 }
 
 /// A setting of a call for which its function can have a default.
@@ -68,8 +70,19 @@ pub enum CallSetting {
 impl FunctionDefaults {
     /// Checks them like the settings of a call.
     pub(super) fn check(&self) -> Result<(), ErrorBody> {
-        let Self { queue, priority, retry, timeouts, restart, kill_grace_ms, labels, debounce_ms, cache_ms, budget } =
-            self.clone();
+        let Self {
+            queue,
+            priority,
+            retry,
+            timeouts,
+            restart,
+            kill_grace_ms,
+            labels,
+            debounce_ms,
+            cache_ms,
+            budget,
+            unique,
+        } = self.clone();
         if restart == Some(Restart::Always) {
             let error = ErrorBody::new(ErrorCode::InvalidRequest, "restart can't be `always`");
             return Err(error.hint("Set it in the one call that is to run without an end."));
@@ -86,6 +99,7 @@ impl FunctionDefaults {
         job.restart = restart.unwrap_or_default();
         job.kill_grace_ms = kill_grace_ms.unwrap_or(job.kill_grace_ms);
         job.budget = budget.map(Box::new);
+        job.unique = Some(unique);
         JobRequest { cache_ms, ..job.clone() }.check()?;
         JobRequest { key: debounce_ms.map(|_| "any".to_owned()), debounce_ms, ..job }.check()
     }

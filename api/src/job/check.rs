@@ -2,7 +2,7 @@
 
 use super::program::ProgramOptions;
 use super::program::check::{self as program, ProgramFault};
-use super::{Backoff, Constraint, Function, JobRequest, LabelRule};
+use super::{Backoff, Constraint, Function, JobRequest, LabelRule, context_fault};
 use crate::cost::Budget;
 use crate::limits::{
     ATTEMPTS_MAX, CONSTRAINT_BYTES_MAX, CONSTRAINT_VALUES_MAX, CONSTRAINTS_MAX, FUNCTION_LABEL_PREFIX,
@@ -42,6 +42,9 @@ impl JobRequest {
         self.check_workspace()?;
         self.check_after()?;
         self.check_notify()?;
+        if let Some(fault) = context_fault(&self.context) {
+            return Err(invalid(fault, "Name each value, and pass larger data in the input."));
+        }
         if let Some(fault) = self.budget.as_deref().and_then(Budget::fault) {
             return Err(invalid(fault, "For example: 5, 5/day or 100/month:wait"));
         }

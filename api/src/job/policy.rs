@@ -83,6 +83,10 @@ impl Restart {
     }
 }
 
+/// Why a job can't be unique and also replace others.
+#[doc(hidden)]
+pub const UNIQUE_AND_REPLACE: &str = "`unique` keeps the earlier job, but debounce and `replace` keep the later one";
+
 /// Why such a job can't have a cache time.
 #[must_use]
 pub const fn why_uncached(has_key: bool, has_tty: bool, restart: Restart) -> Option<&'static str> {
@@ -108,6 +112,9 @@ impl JobRequest {
         }
         if self.replace && !self.has_key_or_workspace() {
             return Err(invalid("it has `replace`, and no key", "Add a key: it says which jobs replace each other."));
+        }
+        if self.unique == Some(true) && (self.replace || self.debounce_ms.is_some()) {
+            return Err(invalid(UNIQUE_AND_REPLACE, "Leave out one of them."));
         }
         at_most_u64("debounce_ms", self.debounce_ms.unwrap_or(0), SPAN_MS_MAX)?;
         at_most_u64("cache_ms", self.cache_ms.unwrap_or(0), SPAN_MS_MAX)?;

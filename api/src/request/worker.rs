@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::definition::Schedule;
 use crate::failure::JobFailure;
 use crate::files::Saved;
 use crate::ids::{JobId, RequestId};
@@ -42,6 +43,10 @@ pub struct OpenWorker {
     /// those of a function that is missing here are not cached. Without this field, the `source` of the descriptions counts.
     #[serde(default)]
     pub sources: Option<BTreeMap<String, String>>,
+    /// The schedules of its functions, by name. They take effect only if the worker is an instance of a service, and last
+    /// while its version is deployed.
+    #[serde(default)]
+    pub schedules: BTreeMap<String, Schedule>,
 }
 
 /// A long poll for orders. Answered as soon as there are any, or when the time is up.
@@ -101,13 +106,26 @@ pub struct CallEnd {
     /// Whether the function continues as a new job. The result is then the input of that job.
     #[serde(default)]
     pub continues: bool,
+    /// The last progress that the call has reported, even if that was sent before. A separate report may come too late.
+    #[serde(default)]
+    pub progress: Option<Box<Progress>>,
 }
 
 impl CallEnd {
     /// An end with nothing but its outcome.
     #[must_use]
     pub const fn new(job: JobId, fence: u64, outcome: CallOutcome) -> Self {
-        Self { job, fence, outcome, wall_ms: 0, state: None, saved: None, failure: None, continues: false }
+        Self {
+            job,
+            fence,
+            outcome,
+            wall_ms: 0,
+            state: None,
+            saved: None,
+            failure: None,
+            continues: false,
+            progress: None,
+        }
     }
 }
 

@@ -329,6 +329,9 @@ pub struct JobView {
     /// The versions of its workspace, if it has one.
     #[serde(default)]
     pub workspace: Option<Box<crate::JobWorkspace>>,
+    /// For a call: the progress that it has reported last, in any of its listed attempts. It stays after the end.
+    #[serde(default)]
+    pub progress: Option<Progress>,
 }
 
 /// A job as a row of a list.

@@ -129,6 +129,12 @@ pub struct JobTerms {
     /// Whether its system calls are filtered, also by default. None: they are not, and the job has not said so.
     #[serde(default)]
     pub seccomp: Option<bool>,
+    /// Whether calls that are equal to it are dropped while it waits or runs.
+    #[serde(default)]
+    pub unique: bool,
+    /// The texts that its function and its steps get beside the input.
+    #[serde(default)]
+    pub context: BTreeMap<String, String>,
 }
 
 crate::job::one_member::impl_serde!(JobTerms);

@@ -93,6 +93,9 @@ pub struct Call {
     /// How large its result and state may be. Without this, both limits are `limits::RESULT_BYTES_MAX`.
     #[serde(default)]
     pub value_limits: Option<ValueLimits>,
+    /// The context that the job was submitted with, or has inherited as a step.
+    #[serde(default)]
+    pub context: BTreeMap<String, String>,
 }
 
 /// How many bytes a call may send to the ledger. A larger result must become a file set.

@@ -51,7 +51,7 @@ fn each_flag_of_a_job_is_a_key_with_the_same_meaning() {
             "notify-on" => &["failure"],
             "network" => &["none", "host", "cluster", "a.example,b.example:22"],
             "image" => &["python:3.12"],
-            "seccomp" => &["true", "false"],
+            "seccomp" | "unique" => &["true", "false"],
             _ if is_table => &["gpu=2"],
             _ if is_switch => &["true"],
             _ => &values,
@@ -60,7 +60,8 @@ fn each_flag_of_a_job_is_a_key_with_the_same_meaning() {
         assert!(!jobs.is_empty(), "--{flag} accepts none of the values");
         for (value, job) in jobs {
             let value = if is_table { "{gpu: 2}" } else { value };
-            let other = needed.unwrap_or_default().replace('=', ": ");
+            let trigger = if flag == "unique" { "on: {every: 1h}" } else { "" };
+            let other = needed.unwrap_or(trigger).replace('=', ": ");
             let text = format!("name: a\n{other}\ncommand: [true]\n{}: {value}", flag.replace('-', "_"));
             assert_eq!(accepted(&text).job, job, "{text}");
         }

@@ -101,6 +101,10 @@ pub(super) struct TermFlags {
     /// Cancel the running job with the same queue, name and --key, and take its place
     #[arg(long)]
     replace: bool,
+    /// Create no job while an equal one waits or runs, and use that one; with --key, the key says which jobs are equal
+    /// [default: that of the function]
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOL")]
+    unique: Option<bool>,
     /// Instead of running, reuse the result and files of an identical job that succeeded within this time: 7d
     #[arg(long, value_parser = span_ms, value_name = "DURATION")]
     cache: Option<u64>,
@@ -228,6 +232,7 @@ impl TermFlags {
         set(job, CallSetting::Priority, self.priority, |job| &mut job.priority);
         job.debounce_ms = self.debounce;
         job.replace = self.replace;
+        job.unique = self.unique;
         job.budget = self.budget.map(Box::new);
         (job.cache_ms, job.no_cache) = (self.cache, self.no_cache);
         job.constraints = self.constraint;

@@ -69,6 +69,7 @@ fn table(job: &JobView, on_screen: bool) -> Table {
     table.maybe("paused", job.paused.as_ref().map(held));
     table.maybe("until", job.until_ms.map(date));
     table.maybe("reason", job.reason.as_ref());
+    table.maybe("progress", job.progress.as_ref().map(how_far).filter(|text| !text.is_empty()));
     add_failure(&mut table, job);
     add_origin(&mut table, job);
     table.maybe("team", job.team.as_ref());
@@ -260,11 +261,6 @@ pub(super) fn describe(attempt: &AttemptView) -> String {
     }
     if let Some(cost) = &attempt.cost {
         text.push_str(&format!(", cost {}", cost.amount.shown()));
-    }
-    // The last progress of a successful call may be old, so it is left out.
-    let progress = attempt.progress.as_ref().filter(|_| attempt.outcome != AttemptOutcome::Succeeded);
-    if let Some(progress) = progress.filter(|progress| **progress != Progress::default()) {
-        text.push_str(&format!(", {}", how_far(progress)));
     }
     if let Some(reason) = &attempt.reason {
         text.push_str(&format!(" ({reason})"));

@@ -47,6 +47,7 @@ fn help(group: &StuckGroup) -> String {
             format!("quorla job cancel {job}, and submit it with a higher --memory-limit")
         }
         StuckReason::UndoFailed => format!("undo it: quorla job retry {job}; or leave it: quorla job cancel {job}"),
+        StuckReason::DoesNotStop => "restart that worker; one with `processes` ends such calls itself".to_owned(),
         StuckReason::NoWorker => "start a worker".to_owned(),
         StuckReason::NoNode => format!("provide a node that fits, or cancel it; see quorla job explain {job}"),
     };

@@ -35,7 +35,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job submit --working-dire
     file_bytes, core_bytes}, run_as, sandbox, network, allow_functions, image, seccomp, constraints [{label, rule}], retry {attempts_max, \
     backoff, jitter_percent, retryable_exit_codes}, timeouts {queue_ms, attempt_ms, job_ms}, not_before_ms, kill_signal, \
     kill_grace_ms, output_tail_bytes, labels, idempotency_key, restart, key, debounce_ms, cache_ms, no_cache, budget, \
-    notify, notify_secret, notify_format, notify_on, after [{job, when}], tty, explicit, traceparent, replace.\n\
+    notify, notify_secret, notify_format, notify_on, after [{job, when}], tty, explicit, traceparent, context, replace, unique.\n\
     A line can wait for an earlier one: \"after\": [{\"name\": \"build\"}]. The file is then accepted as a whole, and can have \
     up to 100 jobs.\n\
     With --from-file, other flags are defaults for lines that do not set the field themselves: --run-as nobody \

@@ -17,6 +17,9 @@ pub(super) fn add_to(table: &mut Table, terms: &JobTerms) {
     for (variable, name) in &terms.secrets {
         table.pair("secret", format!("{variable}={name}"));
     }
+    for (name, value) in &terms.context {
+        table.pair("context", format!("{name}={value}"));
+    }
     table.maybe("directory", terms.working_directory.as_ref());
     for files in &terms.files {
         let under = files.under.as_ref().map_or_default(|under| format!("{under}="));
@@ -36,6 +39,7 @@ pub(super) fn add_to(table: &mut Table, terms: &JobTerms) {
     table.maybe("key", terms.key.as_ref());
     table.maybe("debounce", terms.debounce_ms.map(span));
     table.maybe("replace", terms.replace.then_some("yes"));
+    table.maybe("unique", terms.unique.then_some("yes"));
     table.maybe("cache", terms.cache_ms.map(span));
     table.maybe("no cache", terms.no_cache.then_some("yes"));
     table.maybe("budget", terms.budget.as_ref());
@@ -212,6 +216,8 @@ mod tests {
             allow_functions: Vec::new(),
             workspace: None,
             seccomp: None,
+            unique: false,
+            context: Default::default(),
         }
     }
 

@@ -30,7 +30,7 @@ DETAILS = {
     "backoff": "`backoff` is the first delay, and `backoff_max` the longest.",
 }
 """What the schema does not say about a key."""
-NO_KEYS_OF_JOBS = ["job", "name", "after", "idempotency_key", "not_before_ms", "traceparent", "tty"]
+NO_KEYS_OF_JOBS = ["job", "name", "after", "idempotency_key", "not_before_ms", "traceparent", "context", "tty"]
 """The schema has these fields of a job, but definitions refuse them or give them another meaning."""
 UNITS = {
     "BYTES": [(2**50, "PiB"), (2**40, "TiB"), (2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB"), (1, "bytes")],

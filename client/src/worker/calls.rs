@@ -118,7 +118,7 @@ impl Calls {
         let Some(running) = self.running.remove(&end.fence) else { return };
         let mut end = match running.counts(&end.outcome, has_seen_stop, at_ms) {
             true => end,
-            false => CallEnd::new(running.job, end.fence, CallOutcome::GivenUp),
+            false => CallEnd { progress: end.progress, ..CallEnd::new(running.job, end.fence, CallOutcome::GivenUp) },
         };
         end.state = end.state.filter(|_| matches!(end.outcome, CallOutcome::Done(_)));
         end.job = running.job;
@@ -309,6 +309,7 @@ mod tests {
             files_from: Vec::new(),
             version: None,
             value_limits: None,
+            context: BTreeMap::new(),
         };
         WorkOrder::Run(Box::new(call))
     }

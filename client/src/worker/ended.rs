@@ -44,6 +44,7 @@ impl EndedCall {
             end.saved = (!result_sets.is_empty()).then(|| Box::new(Saved { result_sets, ..Saved::default() }));
         }
         end.state = ticket.memory.changed();
+        end.progress = ticket.notes.progress.lock().unwrap_or_else(PoisonError::into_inner).take().map(Box::new);
         Self { end, has_seen_stop, at_ms }
     }
 }

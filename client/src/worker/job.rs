@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use quorla_api::{Call, EventPublished, JobFiles, JobId, Origin, Payload, RequestId, ValueLimits};
+use quorla_api::{Call, EventPublished, JobFiles, JobId, Origin, Payload, Progress, RequestId, ValueLimits};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
@@ -46,6 +46,7 @@ pub(crate) struct CallContext {
     deadline_ms: Option<u64>,
     origin: Option<Arc<Origin>>,
     traceparent: Option<quorla_api::Traceparent>,
+    context: Arc<BTreeMap<String, String>>,
     stops: watch::Receiver<bool>,
     words: Arc<ProgressReports>,
     pub(super) memory: Arc<Memory>,
@@ -62,6 +63,8 @@ pub(super) struct CallNotes {
     pub(super) has_seen_stop: AtomicBool,
     /// The input of the job that continues this one.
     pub(super) next_input: Mutex<Option<Payload>>,
+    /// Its last progress, which is reported with its end.
+    pub(super) progress: Mutex<Option<Progress>>,
 }
 
 impl<I> Job<I> {
@@ -92,6 +95,12 @@ impl<I> Job<I> {
     #[must_use]
     pub const fn traceparent(&self) -> Option<quorla_api::Traceparent> {
         self.ticket.traceparent
+    }
+
+    /// The context that the job was submitted with, such as the id of a request. Its steps inherit it.
+    #[must_use]
+    pub fn context(&self) -> &BTreeMap<String, String> {
+        &self.ticket.context
     }
 
     /// The key of the call, if it has one: calls of a queue with the same key run one at a time, in their order.
@@ -246,9 +255,12 @@ impl<I> Job<I> {
     }
 
     /// Reports the progress of the call: the fraction that is done, from 0 to 1 (NaN if unknown), and a message of at
-    /// most `limits::REASON_BYTES_MAX`. It is cheap: only the last report of each second is sent.
+    /// most `limits::REASON_BYTES_MAX`. It is cheap: only the last report of each second is sent. The job keeps the
+    /// very last one after its end.
     pub fn progress(&self, share: f64, message: impl Into<String>) {
-        self.ticket.words.say(self.ticket.worker, (self.ticket.job, self.ticket.fence), share, message.into());
+        let CallContext { worker, job, fence, words, notes, .. } = &self.ticket;
+        let progress = words.say(*worker, (*job, *fence), share, message.into());
+        *notes.progress.lock().unwrap_or_else(PoisonError::into_inner) = Some(progress);
     }
 }
 
@@ -271,6 +283,7 @@ impl CallContext {
             job,
             origin: call.origin.clone().map(Arc::from),
             traceparent: call.traceparent,
+            context: Arc::new(call.context.clone()),
             fence,
             attempt,
             array_index,

@@ -15,11 +15,19 @@ pub(super) struct ProgressReports {
 }
 
 impl ProgressReports {
-    pub(super) fn say(&self, worker: RequestId, (job, fence): (JobId, u64), share: f64, mut message: String) {
+    /// Keeps a report until it is sent, and returns it.
+    pub(super) fn say(
+        &self,
+        worker: RequestId,
+        (job, fence): (JobId, u64),
+        share: f64,
+        mut message: String,
+    ) -> Progress {
         message.truncate(message.floor_char_boundary(REASON_BYTES_MAX));
         let progress = Progress { permille: permille(share), message };
-        self.lock().insert(fence, (worker, CallProgress { job, fence, progress }));
+        self.lock().insert(fence, (worker, CallProgress { job, fence, progress: progress.clone() }));
         self.rings.notify_one();
+        progress
     }
 
     /// Resolves once there is progress to send.

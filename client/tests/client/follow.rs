@@ -70,6 +70,7 @@ pub(crate) fn ended() -> Box<JobView> {
         cached_from: None,
         cached_tasks: None,
         workspace: None,
+        progress: None,
         not_cached: None,
         failure: None,
         left_out_steps: Vec::new(),

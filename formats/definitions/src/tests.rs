@@ -88,6 +88,7 @@ fn each_example_in_the_table_of_keys_changes_the_job() {
             let needed = match key {
                 "allow_functions" => "network = 'cluster'",
                 "debounce" | "replace" => "key = 'k'",
+                "unique" => "on = { every = '1h' }",
                 "notify_format" | "notify_on" => "notify = 'https://example.com/'",
                 _ => "",
             };

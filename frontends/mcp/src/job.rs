@@ -70,6 +70,9 @@ impl Progress {
         data["replaced_by"] = json!(job.replaced_by);
         data["cached_from"] = json!(job.cached_from);
         data["cost"] = json!(job.cost);
+        if let Some(progress) = &job.progress {
+            data["progress"] = json!(progress);
+        }
         let saved = job.saved.as_deref();
         // These are the arguments with which the tool `files` reads them.
         let file = |path: &'static str| move |set: FilesDigest| json!({"set": set, "path": path});

@@ -7,6 +7,7 @@ use crate::{
         request::{self, DedupResult, OwnRequest},
         retry::Repetition,
         transaction::Transaction,
+        unique::check_not_unique,
     },
     array::{self, ArrayProgress, ArrayRecord, ArrayState, StoredArray, TaskCounts, TaskPage},
     codec,
@@ -49,7 +50,7 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn submit_array(&mut self, submit: &SubmitArray) -> Outcome {
         check(submit)?;
         let SubmitArray { request, spec, tasks, running_max, seed } = submit;
-        let digest = request::digest("array", &codec::encode(&(spec, tasks, running_max)));
+        let digest = request::digest("array", &codec::encode(&(spec.without_context(), tasks, running_max)));
         if let DedupResult::Repeated(reply) = self.admit(request, &digest)? {
             self.give_up_upload(request);
             return Ok(reply);
@@ -288,6 +289,7 @@ pub(super) fn check_range(
 }
 
 fn check_tasks(spec: &JobSpec, tasks: &Tasks, running_max: Option<u32>) -> Result<(), Refusal> {
+    check_not_unique("an array", spec)?;
     let (is_empty, end) = match *tasks {
         Tasks::Range { first, last } => (first > last, u64::from(last) + 1),
         Tasks::Items { count, .. } => (count == 0, u64::from(count)),

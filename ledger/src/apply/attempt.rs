@@ -40,6 +40,9 @@ impl<R: Records> Transaction<'_, R> {
             return record.recorded(fence);
         }
         let mut end = end.bounded();
+        if let Some((progress, attempt)) = end.progress.take().zip(record.attempts.last_mut()) {
+            attempt.progress = Some(progress.bounded());
+        }
         self.judge_saved(record.team(), &mut end);
         self.keep_workspace(&mut record, &mut end);
         let state = self.judge_state(&record, &mut end, &tails);

@@ -59,7 +59,8 @@ impl<R: Records> Transaction<'_, R> {
         let flow = Some(Box::new(Flow { continues: Some(record.id), reader, ..Flow::default() }));
         // It starts after the clean-up steps of this job.
         let after = vec![After { job: record.id, when: When::End }];
-        let extras = Some(Box::new(JobExtras { flow, after, ..JobExtras::default() }));
+        let unique = record.extras.as_ref().and_then(|extras| extras.unique);
+        let extras = Some(Box::new(JobExtras { flow, after, unique, ..JobExtras::default() }));
         let own = self.own_request(record.principal, record.team(), record.seed, JobId::from_parts);
         let new = NewJob { extras, ..NewJob::new(&own.request, own.digest, spec, own.seed) };
         self.accept(new, AssignTiming::ByPlanner).map_err(|refusal| refusal.to_error("go on as a new job").message)?;

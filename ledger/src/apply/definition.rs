@@ -140,6 +140,7 @@ impl<R: Records> Transaction<'_, R> {
         let mut record =
             self.definition(team, &name).unwrap_or(DefinitionRecord { name, team, ..DefinitionRecord::default() });
         record.check_version(if_version)?;
+        record.check_not_declared()?;
         for spec in template.plan.iter_mut().map(|step| &mut step.spec).chain([&mut template.spec]) {
             self.pin_image(spec);
         }
@@ -194,6 +195,7 @@ impl<R: Records> Transaction<'_, R> {
             }
             DefinitionChange::Pause { .. } | DefinitionChange::Resume => {}
             DefinitionChange::Rollback { to } => {
+                record.check_not_declared()?;
                 let to =
                     to.or_else(|| self.rollback_default(record.team, name)).ok_or(ServiceRefusal::NoGoodVersion)?;
                 let VersionRecord { template, .. } = self
@@ -205,7 +207,10 @@ impl<R: Records> Transaction<'_, R> {
                     NewVersion { by, template, first_due, rollback_to: Some(to), is_automatic: false },
                 )?;
             }
-            DefinitionChange::Remove => self.remove_definition(&record),
+            DefinitionChange::Remove => {
+                record.check_not_declared()?;
+                self.remove_definition(&record);
+            }
         }
         self.remember(request, digest, &DONE);
         Ok(DONE)
@@ -254,7 +259,7 @@ impl<R: Records> Transaction<'_, R> {
         Ok(())
     }
 
-    fn remove_definition(&mut self, record: &DefinitionRecord) {
+    pub(super) fn remove_definition(&mut self, record: &DefinitionRecord) {
         self.end_service(record.team, &record.name);
         for version in self.unneeded_versions(record, 0).into_iter().filter(|version| *version > 0) {
             self.delete(tables::definition_version(record.team, &record.name, version));
@@ -341,7 +346,7 @@ pub(crate) fn check(command: &DefinitionCommand) -> Result<(), Refusal> {
 }
 
 /// After this check, a run or a step can be refused only for lack of room.
-fn check_template(Template { definition, spec, plan }: &Template) -> Result<(), Refusal> {
+pub(super) fn check_template(Template { definition, spec, plan }: &Template) -> Result<(), Refusal> {
     valid(check_short_name("a definition", &definition.name).is_ok() && plan.len() <= GRAPH_JOBS_MAX)?;
     for spec in plan.iter().map(|step| &step.spec).chain([spec]) {
         valid(spec.after.is_empty() && spec.not_before_ms.is_none())?;

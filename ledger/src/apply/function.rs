@@ -53,7 +53,9 @@ impl<R: Records> Transaction<'_, R> {
     /// The same for an array. Returns false if its tasks would need a `restart`, which they can't have.
     pub(crate) fn give_defaults_to_tasks(&self, spec: &mut JobSpec) -> bool {
         let own = spec.restart;
+        let unique = spec.unique;
         self.give_defaults(spec);
+        spec.unique = unique;
         std::mem::replace(&mut spec.restart, own) == own
     }
 

@@ -6,6 +6,7 @@ use crate::{
         job::{AssignTiming, NewJob},
         request::{self, DedupResult},
         transaction::Transaction,
+        unique::check_not_unique,
     },
     codec,
     command::{GraphSpec, SubmitGraph},
@@ -23,7 +24,9 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn submit_graph(&mut self, graph: SubmitGraph) -> Outcome {
         check(&graph)?;
         let SubmitGraph { request, mut jobs, seed } = graph;
-        let digest = request::digest("graph", &codec::encode(&jobs));
+        let without_context =
+            |job: &GraphSpec| GraphSpec { spec: job.spec.without_context().into_owned(), after: job.after.clone() };
+        let digest = request::digest("graph", &codec::encode(&jobs.iter().map(without_context).collect::<Vec<_>>()));
         if let DedupResult::Repeated(reply) = self.admit(&request, &digest)? {
             return Ok(reply);
         }
@@ -83,6 +86,7 @@ pub(crate) fn check(graph: &SubmitGraph) -> Result<(), Refusal> {
             return Err(Refusal::SpecIsInvalid(SpecFault::AfterIsInvalid));
         }
         job.spec.check().map_err(Refusal::SpecIsInvalid)?;
+        check_not_unique("a job of a graph", &job.spec)?;
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! Accepts and cancels jobs: `Submit`, `Cancel`.
 
-use std::mem::replace;
+use std::{borrow::Cow, mem::replace};
 
 use quorla_api::JobWorkspace;
 
@@ -68,13 +68,22 @@ impl<R: Records> Transaction<'_, R> {
         check_kind(request.id.is_plain())?;
         spec.check().map_err(Refusal::SpecIsInvalid)?;
         let bytes = codec::encode(&Stored::V1(&spec));
-        let digest = self.submit_digest(&bytes, seed);
+        let digest = match spec.without_context() {
+            Cow::Borrowed(_) => self.submit_digest(&bytes, seed),
+            Cow::Owned(covered) => self.submit_digest(&codec::encode(&Stored::V1(covered)), seed),
+        };
         if let DedupResult::Repeated(reply) = self.admit(&request, &digest)? {
             return Ok(reply);
         }
         // R10: the digest is that of the request, so a change of the defaults is no conflict.
         self.give_defaults(&mut spec);
         if let DedupResult::Repeated(reply) = self.known_message(&request, &spec, &digest)? {
+            return Ok(reply);
+        }
+        if let Some(job) = self.equal_job(&spec) {
+            // R10: a repetition gets this job too, even after its end.
+            let reply = Reply::Submitted { job };
+            self.remember(&request, digest, &reply);
             return Ok(reply);
         }
         self.check_after(&spec)?;
@@ -149,6 +158,7 @@ impl<R: Records> Transaction<'_, R> {
         let has_process = extras.as_ref().is_none_or(|extras| extras.has_process());
         let new_parts = self.take_new_parts(&mut spec)?;
         let is_changed = is_moved | !new_parts.is_empty() | self.give_defaults(&mut spec);
+        let extras = self.with_unique_digest(&mut spec, extras);
         if is_changed | (has_process && self.follow_team_rules(&mut spec)?) {
             bytes = codec::encode(&Stored::V1(&spec));
         }

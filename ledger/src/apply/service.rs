@@ -6,6 +6,7 @@ mod advance;
 mod epoch;
 mod instance;
 mod pin;
+mod schedules;
 mod update;
 mod watch;
 
@@ -14,6 +15,7 @@ use quorla_api::limits::{INSTANCES_MAX, SERVICE_VERSIONS_KEPT_MAX, SERVICES_MAX}
 use crate::{
     apply::{
         Outcome,
+        definition::check_template,
         request::{self, DedupResult},
         transaction::Transaction,
     },
@@ -45,6 +47,8 @@ impl<R: Records> Transaction<'_, R> {
             ServiceCommand::Scale { request, name, count } => self.scale_service(&request, &name, count),
             ServiceCommand::Restart { request, name } => self.restart_service(&request, &name),
             ServiceCommand::Move { request, name, version } => self.move_jobs(&request, &name, version),
+            ServiceCommand::DeclareSchedules(declared) => self.declare_schedules(declared),
+            ServiceCommand::DefineSchedule(asked) => self.define_schedule(asked),
         }
     }
 
@@ -297,6 +301,8 @@ pub(crate) fn check(command: &ServiceCommand) -> Result<(), Refusal> {
         ServiceCommand::Scale { request, .. }
         | ServiceCommand::Restart { request, .. }
         | ServiceCommand::Move { request, .. } => request::check_key(request),
+        ServiceCommand::DeclareSchedules(declared) => schedules::check(declared),
+        ServiceCommand::DefineSchedule(asked) => asked.template.as_deref().map_or(Ok(()), check_template),
         ServiceCommand::Advance(_) | ServiceCommand::Note(_) => Ok(()),
     }
 }

@@ -343,6 +343,9 @@ impl<R: Records> Transaction<'_, R> {
             return Err(SkipReason::RunIsWaiting);
         }
         let run = self.new_run(record, Cause::Schedule { due_ms: due.0 }, None);
+        if self.equal_job(&run.spec).is_some() {
+            return Err(SkipReason::EqualJobIsLive);
+        }
         self.start(run, seed).map_err(|refusal| why_skipped(&refusal))
     }
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::retentions::Retentions;
 use crate::{
-    definition::DefinitionRecord,
+    definition::{DefinitionRecord, Schedule},
     ids::{JobId, TeamId},
     units::Millis,
 };
@@ -27,6 +27,8 @@ pub(crate) struct Definitions {
     readers: BTreeSet<(TeamId, String, String)>,
     /// A team, a service or function, and a definition that needs it.
     needs: BTreeSet<(TeamId, String, String)>,
+    /// The schedules of functions by team and name, each with the service that declares it.
+    pub(crate) declared: BTreeMap<(TeamId, String), (String, Schedule)>,
     advances: BTreeSet<(Millis, JobId)>,
     advance_at: BTreeMap<JobId, Millis>,
 }
@@ -42,6 +44,9 @@ impl Definitions {
         self.dues.extend(record.next_due.map(|due| (due, record.team, record.name.as_str().into())));
         self.readers.extend(record.event().map(|event| (record.team, event.to_owned(), record.name.clone())));
         self.needs.extend(record.needs.iter().map(|need| (record.team, need.clone(), record.name.clone())));
+        if let Some((service, schedule)) = record.declared_by.as_ref().zip(record.schedule()) {
+            self.declared.insert((record.team, record.name.clone()), (service.clone(), schedule.clone()));
+        }
     }
 
     pub(crate) fn remove(&mut self, record: &DefinitionRecord) {
@@ -57,6 +62,9 @@ impl Definitions {
         }
         if let Some(event) = record.event() {
             self.readers.remove(&(record.team, event.to_owned(), record.name.clone()));
+        }
+        if record.declared_by.is_some() {
+            self.declared.remove(&(record.team, record.name.clone()));
         }
         for need in &record.needs {
             self.needs.remove(&(record.team, need.clone(), record.name.clone()));

@@ -80,6 +80,9 @@ pub struct JobExtras {
     /// How many of `failed_attempts` were only requests that had to wait for a budget.
     #[serde(default)]
     pub budget_waits: u32,
+    /// Set if it is unique: the digest that equal jobs have (R172).
+    #[serde(default)]
+    pub unique: Option<[u8; 16]>,
 }
 
 impl JobExtras {

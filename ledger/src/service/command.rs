@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Code, CountReason, Duty, ServiceId, Watched};
+use super::{Code, CountReason, DeclareSchedules, DefineSchedule, Duty, ServiceId, Watched};
 use crate::{
     command::{Command, Request},
     ids::{Fence, JobId, NodeId},
@@ -41,6 +41,10 @@ pub enum ServiceCommand {
         /// The old version. `None`: all.
         version: Option<u32>,
     },
+    /// Records the schedules that a worker of an instance declares, for the code of that instance (R174).
+    DeclareSchedules(DeclareSchedules),
+    /// Stores or removes the definition of a function's schedule, if that is what the deployed workers declare (R174).
+    DefineSchedule(DefineSchedule),
 }
 
 /// See [`ServiceCommand::Advance`].

@@ -131,6 +131,10 @@ impl JobSpec {
         if self.replace && self.key_or_workspace().is_none() {
             return Err(SpecFault::Invalid("it has `replace`, and no key".to_owned()));
         }
+        if self.is_unique() && (self.replace || self.debounce_ms.is_some()) {
+            return Err(SpecFault::Invalid(quorla_api::UNIQUE_AND_REPLACE.to_owned()));
+        }
+        quorla_api::context_fault(&self.context).map_or(Ok(()), |why| Err(SpecFault::Invalid(why)))?;
         within(Limit::SpanMs, self.debounce_ms.unwrap_or(0))?;
         within(Limit::SpanMs, self.cache_ms.unwrap_or(0))?;
         if let Some(why) = self.why_uncached().filter(|_| self.cache_ms.is_some_and(|ms| ms > 0)) {

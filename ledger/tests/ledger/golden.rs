@@ -5,6 +5,7 @@ mod arrays;
 mod audit;
 mod batch;
 mod cache_inputs;
+mod calls;
 mod clean_up;
 mod commands;
 mod costs;

@@ -4,6 +4,7 @@ mod calls;
 mod changes;
 mod needs;
 mod scaling;
+mod schedules;
 mod updates;
 mod versions;
 

@@ -12,6 +12,7 @@ mod breakers;
 mod budgets;
 mod build;
 mod cache;
+mod calls;
 mod clean_up;
 mod cluster;
 mod costs;

@@ -61,6 +61,8 @@ pub fn spec(mut job: client::JobRequest) -> JobSpec {
         explicit: job.explicit,
         debounce_ms: job.debounce_ms,
         replace: job.replace,
+        unique: job.unique,
+        context: job.context,
         shared_input: None,
         cache_ms: job.cache_ms,
         no_cache: job.no_cache,
@@ -128,6 +130,8 @@ pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
         notify_options,
         debounce_ms,
         replace,
+        unique,
+        context,
         cache_ms,
         no_cache,
         budget,
@@ -162,6 +166,8 @@ pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
         no_cache,
         budget,
         tty,
+        unique: unique.unwrap_or(false),
+        context,
         ..program.into()
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! The first due time of a schedule is computed here, because the ledger knows no calendar (R56).
 
+pub(super) mod declared;
 mod due;
 pub(super) mod health;
 pub(super) mod http;
@@ -137,6 +138,7 @@ impl DefinitionAnswers {
         let command = Command::from(DefinitionCommand::Apply { request, template, first_due, if_version });
         let (version, changed) = if dry_run {
             record.check_version(if_version).map_err(|refusal| refusal.to_error(attempt))?;
+            record.check_not_declared().map_err(|refusal| refusal.to_error(attempt))?;
             check_stateless(&command).map_err(|refusal| refusal.to_error(attempt))?;
             let check_route = |route| self.ledger.inspect(|ledger| ledger.check_route(scope.team, name, route));
             definition.route.iter().try_for_each(check_route).map_err(|refusal| refusal.to_error(attempt))?;

@@ -245,7 +245,9 @@ impl<'d> Answerer<'d> {
         }
         let caller = self.greeted.get().unwrap_or(&self.caller);
         let body = match request {
-            Ok(request) => self.router.answer(caller, request, |response| encode(version, &response)).await,
+            Ok(request) => {
+                self.router.answer(caller, request, |response| encode(version, &response.readable_in(version))).await
+            }
             Err(error) => encode(version, &Response { applied_index: 0, outcome: Err(error) }),
         };
         (admitted.id, body)

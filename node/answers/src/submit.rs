@@ -51,9 +51,10 @@ impl JobChanges {
         let (applied_index, submitted) = self.ledger.applied_after(self.accept(&mut command)).await?;
         let job = submitted.job_id;
         let read = ReadLevel::AtLeast(applied_index);
-        // The ledger may have given a call the defaults of its function.
+        // The ledger may have given a call the defaults of its function, or have answered with an earlier job.
         let is_as_stored = |spec: &JobSpec| !self.ledger.inspect(|ledger| ledger.has_defaults(&spec.demand));
-        let spec = Some(command.into_spec()).filter(|spec| !spec.demand.calls_function() || is_as_stored(spec));
+        let spec = Some(command.into_spec())
+            .filter(|spec| !submitted.existing && (!spec.demand.calls_function() || is_as_stored(spec)));
         let waited = self.waits.wait_with(scope, Wait { job, timeout_ms: RUN_MS_MAX, read }, spec).await;
         Ok(waited.unwrap_or((applied_index, Reply::Submitted(submitted))))
     }

@@ -226,6 +226,7 @@ pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) 
             .map(|asked| Box::new(question(record, asked, details.filter(|details| !details.is_empty())))),
         team: None,
         trace: None,
+        progress: record.attempts.iter().rev().find_map(|attempt| attempt.progress.clone()).map(progress),
     }
 }
 

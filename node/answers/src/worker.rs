@@ -7,6 +7,7 @@ mod failover;
 pub(super) mod hosts;
 pub(super) mod http;
 pub(super) mod progress;
+mod schedules;
 pub(super) mod stream;
 
 use std::{sync::Arc, time::Duration};
@@ -21,7 +22,9 @@ use quorla_actors::{
 use quorla_api::{
     Call, CallEnd, CallOutcome, CallOutput, CallProgress, ErrorBody, ErrorCode, OpenWorker, Payload, ReadLevel, Reply,
     ReportOutput, ReportWork, Request, RequestId, TakeWork, WorkOrder, WorkPage, WorkerView,
-    limits::{CALLS_KEPT_MAX, PRINTED_BYTES_MAX, RESULT_BYTES_MAX, SLOTS_MAX, VALUE_BYTES_MAX, WORK_MS_MAX},
+    limits::{
+        CALLS_KEPT_MAX, PRINTED_BYTES_MAX, REASON_BYTES_MAX, RESULT_BYTES_MAX, SLOTS_MAX, VALUE_BYTES_MAX, WORK_MS_MAX,
+    },
 };
 use quorla_client::worker::Failure;
 use quorla_ledger::{
@@ -30,6 +33,7 @@ use quorla_ledger::{
     outcome::{AttemptEnd, Exit, Masked, Progress, Tail, Tails, Usage},
     record::NodeRecord,
     units::{Bytes, Millis},
+    version::LAST_PROGRESS,
 };
 use quorla_node_data::output::Output;
 use quorla_node_http::front::Caller;
@@ -94,16 +98,18 @@ impl WorkerAnswers {
 
     pub(super) async fn open_worker(&self, caller: &Caller, scope: Scope, asked: OpenWorker) -> IndexedResult {
         let attempt = "open a worker";
-        let OpenWorker { worker, name, functions, slots, labels, reads_files, sources } = asked;
+        let OpenWorker { worker, name, functions, slots, labels, reads_files, sources, schedules } = asked;
         if !(1..=SLOTS_MAX).contains(&slots) {
             let message = format!("{attempt}: it takes {slots} calls at once, and 1 to {SLOTS_MAX} are accepted");
             return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Start several workers for more."));
         }
+        let offered = schedules::offered(attempt, &functions, schedules)?;
         let mut labels = function::registered(attempt, functions, labels)?;
         if reads_files {
             function::note_reads_files(&mut labels);
         }
         let instance = instance_of(&self.ledger, caller);
+        self.declare_schedules(attempt, instance, offered).await?;
         // All instances run the same program, and in a sandbox even their process ids are the same.
         let name = instance.map_or_else(|| name.clone(), |instance| format!("{name}:{}", instance.job.short()));
         let Scope { principal: Principal(owner), team, .. } = scope;
@@ -165,7 +171,10 @@ impl WorkerAnswers {
         let key = NodeKey::of_worker(worker.as_u128(), &principal);
         let session = self.worker_session(principal, worker);
         self.note_progress(&key, session.as_deref(), progress);
+        // An end must not be refused during an upgrade.
+        let keeps_progress = || self.ledger.inspect(|ledger| ledger.node_without(LAST_PROGRESS).is_none());
         let ends = ends.into_iter().map(|mut end| {
+            end.progress = end.progress.take().filter(|_| keeps_progress());
             let masked = caller.peer.mask().map_or(Masked::NOTHING, |mask| secret::hide::in_end(mask, &mut end));
             let mut ended = ended(end, VALUE_BYTES_MAX);
             ended.end.masked = masked;
@@ -243,8 +252,7 @@ impl WorkerAnswers {
             session.is_some_and(|session| session.has(call.job, fence)) || self.ledger.inspect(held) == Some(call.job)
         };
         for CallProgress { job, fence, progress } in said.into_iter().filter(has) {
-            let quorla_api::Progress { permille, message } = progress;
-            self.progress.note(job, Fence(fence), Progress { permille, message });
+            self.progress.note(job, Fence(fence), recorded(progress));
         }
     }
 
@@ -337,6 +345,7 @@ fn called(start: Start) -> Call {
         large_input: work.program.options.large_input,
         files_from: work.program.options.files_from,
         value_limits: work.value_limits,
+        context: work.context,
     }
 }
 
@@ -345,7 +354,7 @@ fn called(start: Start) -> Call {
 /// Oversized values are cut or fail the call. Refusing them would block all later reports of the worker. `bytes_max` is the limit
 /// for result and state together.
 pub(super) fn ended(end: CallEnd, bytes_max: usize) -> CallEnded {
-    let CallEnd { job, fence, outcome, wall_ms, state, saved, mut failure, continues } = end;
+    let CallEnd { job, fence, outcome, wall_ms, state, saved, mut failure, continues, progress } = end;
     let state = state.map(Payload::into_bytes);
     let state_bytes = state.as_ref().map_or(0, Vec::len);
     let failed = |code: u8, mut message: String| {
@@ -370,12 +379,19 @@ pub(super) fn ended(end: CallEnd, bytes_max: usize) -> CallEnded {
     tails.failure = failure.filter(|_| matches!(exit, Exit::Code(1..))).map(|failure| Box::new(failure.bounded()));
     let advice = failure::advice(tails.failure.as_deref());
     let continues = continues && exit == Exit::Code(0);
+    let progress = progress.map(|progress| Box::new(recorded(*progress)));
     CallEnded {
         job,
         fence: Fence(fence),
-        end: AttemptEnd { state, saved, advice, continues, ..AttemptEnd::new(exit, usage) },
+        end: AttemptEnd { state, saved, advice, continues, progress, ..AttemptEnd::new(exit, usage) },
         tails,
     }
+}
+
+/// The message is cut here, because a long one would make the command too large.
+fn recorded(quorla_api::Progress { permille, mut message }: quorla_api::Progress) -> Progress {
+    message.truncate(message.floor_char_boundary(REASON_BYTES_MAX));
+    Progress { permille, message }
 }
 
 /// The end of what a call printed. Like the ends of calls, it is truncated and never refused.
@@ -419,6 +435,7 @@ mod tests {
             saved: None,
             failure: None,
             continues: false,
+            progress: None,
         };
         assert_eq!(ended(large.clone(), RESULT_BYTES_MAX).end.exit, Exit::Code(Failure::UNFIT));
         assert_eq!(ended(large, RESULT_BYTES_MAX + 1).end.exit, Exit::Code(0));

@@ -140,6 +140,7 @@ impl Connection {
         let mut next = Some(first);
         while let Some(Answered { id, request_bytes, response }) = next.take() {
             self.request_bytes -= request_bytes;
+            let response = response.readable_in(version);
             let body = encode_body_for(version, &response).or_else(|error| {
                 let error = ErrorBody::new(ErrorCode::FrameTooLarge, format!("answer a request: {error}"));
                 let outcome = Err(error.hint("Ask for fewer rows."));

@@ -12,10 +12,10 @@ use quorla_actors::{
     terminal::Terminals,
 };
 use quorla_api::{
-    Call, CallEnd, CallOutcome, CallOutput, CallProgress, ErrorBody, ErrorCode, EventPage, EventsQuery, FollowQuery,
-    Function, GapReason, JobId, JobQuery, JobRequest, JobState, JobView, LogsQuery, OpenWorker, OutputGap, OutputPiece,
-    OutputPlace, OutputStream, Progress, ReadLevel, Reply, ReportOutput, ReportWork, Request, RequestId, Submit,
-    TakeWork, Wait, WorkOrder, limits::PRINTED_BYTES_MAX,
+    Call, CallEnd, CallOutcome, CallOutput, CallProgress, Cancel, ErrorBody, ErrorCode, EventPage, EventsQuery,
+    FollowQuery, Function, GapReason, JobId, JobQuery, JobRequest, JobState, JobView, LogsQuery, OpenWorker, OutputGap,
+    OutputPiece, OutputPlace, OutputStream, OverviewReply, OverviewRequest, Progress, ReadLevel, Reply, ReportOutput,
+    ReportWork, Request, RequestId, StuckReason, Submit, TakeWork, Wait, WorkOrder, limits::PRINTED_BYTES_MAX,
 };
 use quorla_consensus::{Consensus, Lane};
 use quorla_ledger::{
@@ -284,6 +284,7 @@ async fn open(site: &Site, caller: &Caller) -> RequestId {
         labels: BTreeMap::new(),
         reads_files: false,
         sources: None,
+        schedules: BTreeMap::new(),
     };
     let Ok(Reply::Work(page)) = site.ask(caller, Request::OpenWorker(Box::new(opening))).await else {
         panic!("it opens");
@@ -359,6 +360,42 @@ async fn tells_nodes_and_workers_apart(site: &Site, me: &Caller) {
         panic!("nodes are listed");
     };
     assert_eq!(nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>(), ["n1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_call_that_outlives_its_grace_is_stuck_until_its_worker_reports_its_end() {
+    let site = Site::start().await;
+    let me = caller(1);
+    let worker = open(&site, &me).await;
+    let job = site.submit(&me, JobRequest { kill_grace_ms: 1, ..JobRequest::call("double", &21).unwrap() }).await;
+    let call = site.call(&me, worker).await;
+    let request_id = RequestId::from_parts(SystemClock.wall_ms(), 2);
+    site.ask(&me, Request::Cancel(Cancel { request_id, job, reason: None, idempotency_key: None })).await.unwrap();
+    let stuck = async || match site.ask(&me, Request::Overview(OverviewRequest::Stuck(ReadLevel::Linearizable))).await {
+        Ok(Reply::Overview(OverviewReply::Stuck(stuck))) => stuck.groups,
+        other => panic!("no list: {other:?}"),
+    };
+    let shown = async {
+        let mut after = 0;
+        loop {
+            // This renews the lease.
+            let asked = TakeWork { worker, after, timeout_ms: 100 };
+            let Ok(Reply::Work(page)) = site.ask(&me, Request::TakeWork(asked)).await else { panic!("it works") };
+            after = page.next;
+            if let Some(group) = stuck().await.pop() {
+                return group;
+            }
+        }
+    };
+    let group = soon(shown).await;
+    assert_eq!((group.reason, group.job, group.name.as_deref()), (StuckReason::DoesNotStop, Some(job), Some("double")));
+    assert!(group.why.ends_with("the worker doubler"), "{}", group.why);
+    assert_eq!(site.job(&me, job).await.state, JobState::Stopping);
+
+    site.report(&me, worker, &call, CallOutcome::GivenUp).await;
+    assert_eq!(site.ended(&me, job).await.state, JobState::Cancelled);
+    assert!(stuck().await.is_empty());
+    site.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

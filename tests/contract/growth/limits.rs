@@ -1,7 +1,7 @@
-//! Samples of what has come with limits for each customer, `needs` and `update.on_change`.
+//! Samples of what has come with limits for each customer, `needs`, `update.on_change` and unique calls.
 
 use quorla_client::growth::Sample;
-use quorla_client::{DefinitionView, QueueLimits};
+use quorla_client::{DefinitionView, FunctionDefaults, QueueLimits};
 use quorla_ledger::service::{Change, PendingChanges, ServiceRecord, Watched};
 
 pub(super) fn samples() -> Vec<Box<dyn Sample>> {
@@ -15,6 +15,7 @@ pub(super) fn samples() -> Vec<Box<dyn Sample>> {
         Box::new(serde_json::from_str::<DefinitionView>(view).unwrap()),
         Box::new(Change::FollowChanges),
         Box::new(service),
+        Box::new(FunctionDefaults { unique: true, ..FunctionDefaults::default() }),
     ]
 }
 

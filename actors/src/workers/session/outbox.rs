@@ -162,6 +162,7 @@ mod tests {
             workspace_start: None,
             reserved_memory_bytes: 0,
             value_limits: None,
+            context: Default::default(),
         };
         Box::new(Start { order, number: 1, deadline: None, work })
     }

@@ -226,6 +226,7 @@ async fn aside(visit: &Visit, view: &DefinitionView, notes: &[DefinitionNote]) -
             dl {
                 (fact("Version", view.version))
                 (fact("Applied", html! { (clock.at(view.applied_ms)) " by " (text(&who(&view.applied_by))) }))
+                @if let Some(service) = &view.declared_by { (fact("Declared by", text(&format!("the service {service}")))) }
                 (fact("Queue", queue_link(&view.definition.job.queue)))
             }
         }

@@ -179,6 +179,7 @@ fn defaults(defaults: &FunctionDefaults) -> Markup {
         @if let Some(priority) = defaults.priority { (fact("Priority", priority)) }
         @if let Some(retry) = &defaults.retry { (fact("Attempts", retry.attempts_max)) }
         @if let Some(restart) = defaults.restart { (fact("Restart", restart.as_str())) }
+        @if defaults.unique { (fact("Unique", "yes")) }
         @for (name, ms) in spans { @if let Some(ms) = ms { (fact(name, span(ms))) } }
         @for (name, value) in &defaults.labels { (fact("Label", text(&format!("{name}={value}")))) }
     }

@@ -133,6 +133,7 @@ fn help(visit: &Visit, group: &StuckGroup) -> Markup {
         (StuckReason::RunsAreSkipped, Some(_)) => return html! { "Let the waiting run start, or cancel it" },
         (StuckReason::RunsAreSkipped, None) => return html! { "Raise the limit, or end other jobs" },
         (StuckReason::InstancesKeepFailing, _) => return html! { "Apply a version that works" },
+        (StuckReason::DoesNotStop, _) => return html! { "Restart that worker" },
         (StuckReason::KeepsRestarting, _) => return html! { "See in its output why it ends" },
         (StuckReason::StallsAtMemoryLimit, _) => return html! { "Cancel it, and submit it with a higher memory limit" },
         (StuckReason::NoWorker, _) => {

@@ -116,7 +116,6 @@ async fn explain(visit: &Visit, job: JobId) -> Result<JobExplanation, ErrorBody>
 fn why(visit: &Visit, explained: &JobExplanation) -> Markup {
     let job = &explained.job;
     let clock = &visit.clock;
-    let progress = job.attempts.last().and_then(|attempt| attempt.progress.as_ref());
     let is_queued = job.state == JobState::Queued && job.phase.is_none();
     html! {
         @match (&job.paused, &explained.queue_paused) {
@@ -129,7 +128,7 @@ fn why(visit: &Visit, explained: &JobExplanation) -> Markup {
         @if let Some(ahead) = explained.ahead.filter(|ahead| ahead.jobs > 0) {
             " Jobs before it: " (ahead.to_string()) "."
         }
-        @if let Some(progress) = progress.filter(|_| !job.state.is_ended()) {
+        @if let Some(progress) = &job.progress {
             " Progress: " @if let Some(permille) = progress.permille { (permille / 10) " % " } (text(&progress.message))
         }
     }

@@ -60,7 +60,7 @@ async fn read(call: &Call<'_>) -> Outcome {
         }
         let data = json!({
             "summary": view.summary, "applied_ms": view.applied_ms, "applied_by": view.applied_by,
-            "warnings": view.warnings, "text": text,
+            "declared_by": view.declared_by, "warnings": view.warnings, "text": text,
         });
         return Ok(Report::new(format!("This is version {} of the definition.", view.version), data).result());
     }

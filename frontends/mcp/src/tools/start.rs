@@ -175,7 +175,7 @@ async fn follow(call: &Call<'_>, reply: Reply) -> Outcome {
         },
     };
     if submitted.existing {
-        report.sentence.push_str(" An earlier call with this idempotency key started it.");
+        report.sentence.push_str(" An earlier call started it: one with this idempotency key, or an equal unique one.");
     }
     Ok(report.result())
 }

@@ -41,7 +41,7 @@ impl CacheKey {
 impl<R: Records> Transaction<'_, R> {
     /// The digest of what a job would do if it ran now. It leaves out how the job is run: its name, queue, resources
     /// and times.
-    pub(super) fn request_key(&self, spec: JobSpec) -> CacheKey {
+    pub(crate) fn request_key(&self, spec: JobSpec) -> CacheKey {
         let JobSpec { mut program, demand, secrets, mut origin, output_tail_bytes, .. } = spec;
         program.options.limits = Limits::default();
         if let Some(ImageRef::Pinned { name, .. }) = program.options.image.as_deref_mut() {

@@ -532,6 +532,17 @@ impl ServiceCommand {
             // The leader's own work.
             Self::Advance(_) => Policy { check, audit: None, sender: Sender::Unlimited, adds_work: false },
             Self::Note(note) => Policy { check, audit: None, sender: Sender::Node(note.node), adds_work: false },
+            // The node has checked that the worker has the token of this instance. Tokens with limits can't have workers.
+            Self::DeclareSchedules(_) => Policy { check, audit: None, sender: Sender::Unlimited, adds_work: false },
+            Self::DefineSchedule(asked) => Policy {
+                check,
+                audit: audited(move |_| {
+                    let action = if asked.template.is_some() { "definition.apply" } else { "definition.remove" };
+                    Decision::new(None, action, &asked.function).in_team(asked.team).with("the schedule of a function")
+                }),
+                sender: Sender::InTeam(asked.team),
+                adds_work: false,
+            },
             Self::Scale { request, name, count } => Policy {
                 check,
                 audit: audited(move |_| {

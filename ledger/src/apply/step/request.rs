@@ -10,6 +10,7 @@ use crate::{
         job::{AssignTiming, NewJob, check_kind},
         request::{self, DedupResult, Digest},
         transaction::Transaction,
+        unique::check_not_unique,
     },
     codec,
     command::{RequestStep, StepKind, StepTerms},
@@ -243,17 +244,19 @@ impl<R: Records> Transaction<'_, R> {
         self.check_room_for_steps(requester, &[spec, &undo.spec])
     }
 
-    /// Adds the labels of a job to those of its step. Returns whether the job has any.
+    /// Adds the labels and the context of a job to those of its step. Returns whether the job has any.
     pub(super) fn inherit_labels(&self, requester: &JobRecord, fence: Fence, spec: &mut JobSpec) -> bool {
         // Most jobs have none, and their specification, which may be large, is read once for each attempt.
         let notes = self.list_of(requester).notes.filter(|notes| notes.fence == fence);
         if notes.and_then(|notes| notes.has_labels) == Some(false) {
             return false;
         }
-        let mut labels = self.spec(requester.id).labels;
-        let has_labels = !labels.is_empty();
+        let JobSpec { mut labels, mut context, .. } = self.spec(requester.id);
+        let has_labels = !labels.is_empty() || !context.is_empty();
         labels.append(&mut spec.labels);
         spec.labels = labels;
+        context.append(&mut spec.context);
+        spec.context = context;
         has_labels
     }
 
@@ -373,6 +376,7 @@ pub(crate) fn check(asked: &RequestStep) -> Result<(), Refusal> {
 
 fn check_spec(spec: &JobSpec) -> Result<(), Refusal> {
     check_waits_for_none(spec)?;
+    check_not_unique("a step", spec)?;
     if spec.tty.is_some() {
         return Err(Refusal::SpecIsInvalid(SpecFault::TtyIsInvalid));
     }

@@ -189,6 +189,7 @@ fn every() -> Vec<Command> {
         cached_from: None,
         network: None,
         workspace: None,
+        progress: None,
     };
     let tails =
         Tails { stdout: Tail { bytes: b"out".to_vec(), dropped: Bytes(300) }, stderr: Tail::default(), failure: None };

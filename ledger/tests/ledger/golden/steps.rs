@@ -79,6 +79,7 @@ pub(super) fn job_extras() -> JobExtras {
         function_version: None,
         workspace: None,
         budget_waits: 0,
+        unique: None,
     }
 }
 

@@ -66,6 +66,7 @@ impl DefinitionAnswers {
             false => Vec::new(),
         };
         Ok(DefinitionReply::Info(Box::new(DefinitionView {
+            declared_by: record.declared_by.clone(),
             summary: self.definition_summary(&reading, record)?,
             version,
             applied_ms: kept.at.0,

@@ -1,6 +1,6 @@
 //! Calls functions over HTTP: a call is a job, and the request's body is its input.
 
-use quorla_api::{Budget, CallSetting, JobRequest};
+use quorla_api::{Budget, CallSetting, JobRequest, Submit};
 use quorla_node_http::{
     context::RequestContext,
     document::Operation,
@@ -37,6 +37,8 @@ struct CallQuery {
     debounce_ms: Option<u64>,
     /// Cancel the running call of this function with the same key, and take its place.
     replace: Option<bool>,
+    /// Reply with the equal call that waits or runs, if there is one, and create no job. Default: that of the function.
+    unique: Option<bool>,
     /// Reuse the result of an equal call that is at most this many milliseconds old. Default: that of the function.
     cache_ms: Option<u64>,
     /// Run even if the cache has a result.
@@ -85,7 +87,9 @@ async fn call(
     job.key = how.key;
     job.debounce_ms = how.debounce_ms;
     job.replace = how.replace.unwrap_or(false);
+    job.unique = how.unique;
     job.budget = how.budget.map(Box::new);
     (job.cache_ms, job.no_cache) = (how.cache_ms, how.no_cache.unwrap_or(false));
-    JobResponse::submit(&asked, key, job, how.wait_ms).await
+    let job_id = asked.front().draw_job();
+    JobResponse::submit(&asked, key, Submit { job_id, job }, how.wait_ms).await
 }

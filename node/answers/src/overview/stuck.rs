@@ -1,5 +1,6 @@
 //! Groups the jobs that can't continue until a person acts by their reason, so that one large group hides no other.
 
+mod calls;
 mod runs;
 mod undos;
 
@@ -70,11 +71,13 @@ impl OverviewAnswers {
             groups.extend(self.stuck_definition(&reading.in_team(definition.team), definition)?);
         }
         groups.extend(self.restarting_jobs(reading)?);
+        let (hung, has_more_hung) = self.hung_calls(reading)?;
+        groups.extend(hung);
         groups.extend(self.services.stuck_services(reading)?);
         let (undos, has_more_undos) = undos::failed_undos(reading)?;
         groups.extend(undos);
         groups.sort_by_key(|group| group.since_ms);
-        let more = is_cut || has_more_undos || groups.len() > STUCK_GROUPS_MAX;
+        let more = is_cut || has_more_hung || has_more_undos || groups.len() > STUCK_GROUPS_MAX;
         groups.truncate(STUCK_GROUPS_MAX);
         Ok(Stuck { groups, more, now_ms: self.ledger.time().0 })
     }

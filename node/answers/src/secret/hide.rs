@@ -66,6 +66,7 @@ pub(crate) fn in_end(mask: &Mask, end: &mut CallEnd) -> Masked {
         _ => Masked::NOTHING,
     };
     end.failure.iter_mut().for_each(|failure| in_failure(mask, failure));
+    end.progress.iter_mut().for_each(|progress| mask.hide_in(&mut progress.message));
     let is_state_whole = end.state.as_mut().is_none_or(|state| in_value(mask, state));
     let is_broken = match &mut end.outcome {
         CallOutcome::Done(result) => !(in_value(mask, result) && is_state_whole),

@@ -40,7 +40,7 @@ impl Output for Accepted {
         let schema = operation.schema::<Submitted>();
         operation.gives(
             StatusCode::OK,
-            "A job with this idempotency key was accepted before.",
+            "A job with this idempotency key, or an equal unique one, was accepted before.",
             ResponseFormat::Json.media_type(),
             schema,
         );
@@ -99,12 +99,15 @@ impl Output for SubmitResponse {
     }
 }
 
-/// Whether the answer waits for the end of the job.
+/// Options for the submit of one job.
 #[derive(serde::Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SubmitQuery {
     /// Reply with the job when it ends, or after this many milliseconds (at most 30,000). Not allowed with JSON lines.
     wait_ms: Option<u64>,
+    /// The id of the job, if the client has to know it beforehand. Repeating the request with it creates no second job. Not allowed
+    /// with JSON lines. Default: a new one.
+    id: Option<JobId>,
 }
 
 pub(crate) async fn submit(
@@ -112,7 +115,11 @@ pub(crate) async fn submit(
     (Query(how), Key(key), jobs): (Query<SubmitQuery>, Key, SubmitBody),
 ) -> Answer<SubmitResponse> {
     match jobs {
-        SubmitBody::One(job) => JobResponse::submit(&asked, key, *job, how.wait_ms).await.map(SubmitResponse::One),
+        SubmitBody::One(job) => {
+            let job_id = how.id.unwrap_or_else(|| asked.front().draw_job());
+            JobResponse::submit(&asked, key, Submit { job_id, job: *job }, how.wait_ms).await.map(SubmitResponse::One)
+        }
+        SubmitBody::Lines(_) if how.id.is_some() => Err(Problem::invalid("submit jobs: id is for one job")),
         SubmitBody::Lines(_) if how.wait_ms.is_some() => Err(Problem::invalid("submit jobs: wait_ms is for one job")),
         SubmitBody::Lines(_) if key.is_some() => {
             Err(Problem::invalid("submit jobs: Idempotency-Key is for one job; each line has its own idempotency_key"))
@@ -313,17 +320,18 @@ impl JobResponse {
     pub(crate) async fn submit(
         asked: &RequestContext,
         key: Option<String>,
-        mut job: JobRequest,
+        mut submit: Submit,
         wait_ms: Option<u64>,
     ) -> Answer<Self> {
+        submit.job.idempotency_key = submit.job.idempotency_key.or(key);
         let Some(rest_ms) = wait_ms.and_then(|wait_ms| wait_ms.checked_sub(RUN_MS_MAX)) else {
-            return Ok(Self::after(asked, submit_one(asked, key, job).await?, wait_ms).await);
+            let submitted = ask!(asked, Request::Submit(Box::new(submit)), Reply::Submitted);
+            return Ok(Self::after(asked, submitted, wait_ms).await);
         };
         // Submit and wait in one request. For a short job, this saves the round trip to a majority that a separate wait
         // begins with.
-        job.idempotency_key = job.idempotency_key.or(key);
-        let job_id = asked.front().draw_job();
-        let submitted = match asked.ask(Request::Run(Box::new(Submit { job_id, job }))).await? {
+        let job_id = submit.job_id;
+        let submitted = match asked.ask(Request::Run(Box::new(submit))).await? {
             Reply::Waited(job) if job.state.is_ended() => return Ok(Self::Ended(job)),
             Reply::Waited(job) => Submitted { job_id: job.id, existing: job.id != job_id },
             Reply::Submitted(submitted) => submitted,

@@ -129,6 +129,7 @@ pub(crate) fn as_job(kept: &StoredArray, spec: Option<JobSpec>) -> JobView {
         cached_from: None,
         cached_tasks: kept.progress.cache.as_ref().map(|cache| cache.hits),
         workspace: None,
+        progress: None,
         not_cached: kept.progress.cache.as_ref().and_then(|cache| cache.unkept).map(|why| why.to_string()),
         question: None,
         saved: None,

@@ -112,6 +112,10 @@ fn facts(visit: &Visit, job: &JobView) -> Markup {
                 } @else { (text(key)) }
             }
         }
+        @if terms.is_some_and(|terms| terms.unique) { (fact("Unique", "yes")) }
+        @for (name, value) in terms.iter().flat_map(|terms| &terms.context) {
+            (fact("Context", text(&format!("{name}={value}"))))
+        }
         @if let Some(terms) = terms.filter(|terms| terms.sandbox) {
             (fact("Sandbox", text(&format!("network {}", terms.network.text(&terms.hosts)))))
             @if let Some(used) = job.attempts.last().and_then(|attempt| attempt.network.as_ref()) {

@@ -1,6 +1,8 @@
-//! `quorla init`: writes a small project with a durable function or a chat, its service files and a copy of the library. It needs no
-//! cluster, and replaces no file. The project names nothing of this machine, so it runs on any node as it is.
+//! `quorla init`: writes a small project with a durable function or a chat, its service files and a copy of the library, or adds
+//! the last two to a Django project. It needs no cluster, and replaces no file. The project names nothing of this machine, so it
+//! runs on any node as it is.
 
+mod django;
 mod library;
 
 use std::fs::{self, File};
@@ -55,13 +57,13 @@ const CHAT: &[(&str, &str)] = &[
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  quorla init python\n  quorla init typescript shop\n  quorla init chat support\n  \
+    after_help = "Examples:\n  quorla init python\n  quorla init typescript shop\n  quorla init chat support\n  quorla init django\n  \
     rm -r vendor/quorla && quorla init python --library\n\n\
-    The project has a copy of the library in vendor/quorla. To run it, nodes need uv for Python, or Node.js with npm for \
-    TypeScript and for the chat."
+    The project has a copy of the library in vendor/quorla. To run it, nodes need uv for Python and Django, or Node.js with npm \
+    for TypeScript and for the chat."
 )]
 pub(crate) struct Init {
-    /// Kind of project: a worker in this language, or a chat in the browser
+    /// Kind of project: a worker in this language, a chat in the browser, or a Django project that exists
     #[arg(value_enum)]
     kind: ProjectKind,
     /// Directory of the project; it is created if it does not exist
@@ -77,6 +79,7 @@ enum ProjectKind {
     Python,
     Typescript,
     Chat,
+    Django,
 }
 
 /// A file of the project.
@@ -94,17 +97,10 @@ enum Action {
 }
 
 pub(crate) fn run(arguments: &Init, output: &Output) -> Result<Exit, Fault> {
-    let templates: &[(&str, &str)] = match arguments.kind {
-        _ if arguments.library => &[],
-        ProjectKind::Python => PYTHON,
-        ProjectKind::Typescript => TYPESCRIPT,
-        ProjectKind::Chat => CHAT,
-    };
-    let planned = templates.iter().map(|(name, text)| plan(arguments.directory.join(name), text));
-    let planned = planned.collect::<Result<Vec<_>, _>>()?;
+    let planned = plan_all(arguments)?;
     let vendor = arguments.directory.join(library::DIRECTORY);
     if vendor.symlink_metadata().is_ok() {
-        return Err(exists(&vendor).hint("Remove it first, or name a new directory after the kind of project."));
+        return Err(exists(&vendor, arguments.kind));
     }
     let mut table = Table::pairs();
     let mut paths = Vec::new();
@@ -127,26 +123,47 @@ pub(crate) fn run(arguments: &Init, output: &Output) -> Result<Exit, Fault> {
     paths.push(vendor);
     let exit = printed(output, &Document { json: json!({ "files": paths }), table, ids: paths }, Exit::OK)?;
     if !output.is_structured() {
-        tell_next_steps(arguments, &planned, output);
+        tell_next_steps(arguments, &planned, output)?;
     }
     Ok(exit)
 }
 
-fn plan(path: PathBuf, template: &str) -> Result<PlannedFile, Fault> {
+fn plan_all(arguments: &Init) -> Result<Vec<PlannedFile>, Fault> {
+    let templates: &[(&str, &str)] = match arguments.kind {
+        _ if arguments.library => &[],
+        ProjectKind::Python => PYTHON,
+        ProjectKind::Typescript => TYPESCRIPT,
+        ProjectKind::Chat => CHAT,
+        ProjectKind::Django => {
+            let files = django::files(&django::package(&arguments.directory)?);
+            return files
+                .iter()
+                .map(|(name, text)| plan(arguments.directory.join(name), text, arguments.kind))
+                .collect();
+        }
+    };
+    templates.iter().map(|(name, text)| plan(arguments.directory.join(name), text, arguments.kind)).collect()
+}
+
+fn plan(path: PathBuf, template: &str, kind: ProjectKind) -> Result<PlannedFile, Fault> {
     let action = match path.symlink_metadata() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Action::Create(template.to_owned()),
         Err(error) => return Err(Fault::other(format!("write {}", path.display()), error)),
         Ok(_) if path.ends_with(PYPROJECT) || path.ends_with(IGNORE) => Action::Keep,
         Ok(found) => match (found.is_file() && path.ends_with(MANIFEST)).then(|| extended(&path, template)).flatten() {
             Some(text) => Action::Extend(text),
-            None => return Err(exists(&path).hint("Name a new directory after the kind of project.")),
+            None => return Err(exists(&path, kind)),
         },
     };
     Ok(PlannedFile { path, action })
 }
 
-fn exists(path: &Path) -> Fault {
-    Fault::usage(format!("write {}: it exists already, so nothing was written", path.display()))
+fn exists(path: &Path, kind: ProjectKind) -> Fault {
+    let hint = match kind {
+        ProjectKind::Django => "Rename or remove it first.",
+        _ => "Remove it first, or name a new directory after the kind of project.",
+    };
+    Fault::usage(format!("write {}: it exists already, so nothing was written", path.display())).hint(hint)
 }
 
 /// `npm install` in an empty directory leaves a manifest with nothing but dependencies. Returns the template with those
@@ -180,18 +197,24 @@ fn write(PlannedFile { path, action }: &PlannedFile) -> Result<(), Fault> {
     written.map_err(|error| Fault::other(format!("write {}", path.display()), error))
 }
 
-fn tell_next_steps(arguments: &Init, planned: &[PlannedFile], output: &Output) {
+fn tell_next_steps(arguments: &Init, planned: &[PlannedFile], output: &Output) -> Result<(), Fault> {
     let (add_library, test, add) = match arguments.kind {
-        ProjectKind::Python => ("uv add --editable --no-workspace", "uv run pytest", "uv add PACKAGE"),
+        ProjectKind::Python | ProjectKind::Django => {
+            ("uv add --editable --no-workspace", "uv run pytest", "uv add PACKAGE")
+        }
         ProjectKind::Typescript => ("npm install", "npm test", "npm install PACKAGE"),
         ProjectKind::Chat => ("npm install", "npm run check", "npm install PACKAGE"),
     };
     let mut steps = Vec::new();
-    let has_own_manifest = |file: &PlannedFile| matches!(file.action, Action::Keep) && file.path.ends_with(PYPROJECT);
-    if arguments.library || planned.iter().any(has_own_manifest) {
+    let is_own_manifest = |file: &PlannedFile| matches!(file.action, Action::Keep) && file.path.ends_with(PYPROJECT);
+    let has_own_manifest = planned.iter().any(is_own_manifest);
+    if arguments.library || has_own_manifest {
         steps.push((format!("{add_library} ./{}", library::DIRECTORY), "let the project use this library"));
     }
-    if !arguments.library {
+    if !arguments.library && matches!(arguments.kind, ProjectKind::Django) {
+        output.say(django::SETTINGS);
+        steps.extend(django::next_steps(&django::package(&arguments.directory)?, has_own_manifest));
+    } else if !arguments.library {
         // If npm has installed this program, it is not on the `PATH`.
         let is_from_npm = planned.iter().any(|file| matches!(file.action, Action::Extend(_)));
         let quorla = if is_from_npm { "npx quorla" } else { "quorla" };
@@ -221,4 +244,5 @@ fn tell_next_steps(arguments: &Init, planned: &[PlannedFile], output: &Output) {
     for (command, purpose) in steps {
         output.say(format!("  {command:<44} # {purpose}"));
     }
+    Ok(())
 }

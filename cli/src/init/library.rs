@@ -20,7 +20,7 @@ const NPM_COMMAND: &str = "#!/usr/bin/env node\nimport \"./dist/node/command.js\
 /// Paths within [`DIRECTORY`], and their content. The schema of definition files is among them, so that it is renewed with the library.
 pub(super) fn files(kind: ProjectKind) -> Vec<(&'static str, String)> {
     let (library, mut files) = match kind {
-        ProjectKind::Python => (&PYTHON, vec![("pyproject.toml", python_manifest(&PYTHON))]),
+        ProjectKind::Python | ProjectKind::Django => (&PYTHON, vec![("pyproject.toml", python_manifest(&PYTHON))]),
         ProjectKind::Typescript | ProjectKind::Chat => {
             (&TYPESCRIPT, vec![("package.json", npm_manifest(&TYPESCRIPT)), ("command.js", NPM_COMMAND.to_owned())])
         }

@@ -25,6 +25,21 @@ def test_the_start_script_of_init_runs_the_command_that_it_is_given(tmp_path: Pa
     assert subprocess.check_output(["sh", "start.sh", "printf", "%s", "a b"], cwd=tmp_path, env=env) == b"a b"
 
 
+def test_init_django_defines_the_worker_the_web_server_and_the_migration_of_a_project(tmp_path: Path) -> None:
+    init = [PROGRAM, "init", "django", tmp_path]
+    assert "has no manage.py" in subprocess.run(init, capture_output=True, text=True, check=False).stderr
+    assert not list(tmp_path.iterdir())
+    subprocess.run([sys.executable, "-m", "django", "startproject", "my_shop", tmp_path], check=True)
+    (tmp_path / "db.sqlite3").write_text("private")
+    said = subprocess.run(init, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=True).stdout
+    assert "quorla definition run my_shop-migrate" in said
+    assert "my_shop.wsgi" in (tmp_path / "web.toml").read_text()
+    with DevCluster(program=PROGRAM) as cluster:
+        cluster.quorla("apply", *(tmp_path / f"{name}.toml" for name in ["service", "web", "migrate"]), "--dry-run")
+        sent = cluster.quorla("file", "put", tmp_path, "--dry-run")
+        assert "manage.py" in sent and "db.sqlite3" not in sent
+
+
 def test_the_project_of_init_runs_as_a_service_and_a_call_that_has_begun_keeps_its_code(tmp_path: Path) -> None:
     with DevCluster(program=PROGRAM) as cluster:
         client = cluster.client

@@ -98,7 +98,7 @@ pub(super) async fn see_through(
     // The id is generated before the submit, so that all later messages can name the job.
     let id = connected.client.draw_job_id();
     let directory = job.working_directory.clone();
-    let mut run = Running { client: &connected.client, id, directory, shows, stop, session, output };
+    let mut run = Running { client: &connected.client, id, is_shared: false, directory, shows, stop, session, output };
     run.submit_and_follow(job, &connected).await.map_err(own_failure)
 }
 
@@ -116,6 +116,8 @@ async fn prepare(arguments: Run, session: &Session, output: &Output) -> Result<(
 struct Running<'a> {
     client: &'a Client,
     id: JobId,
+    /// Whether it is the unique job of another caller, which this command never cancels.
+    is_shared: bool,
     /// The working directory of the request. `None` is a new directory, which is deleted with its files.
     directory: Option<String>,
     shows: PrintMode,
@@ -148,6 +150,8 @@ impl Running<'_> {
             }
         };
         self.id = submitted.job_id;
+        let is_own = |job: JobView| job.terms.is_some_and(|terms| !terms.unique);
+        self.is_shared = submitted.existing && !client.info(self.id).await.is_ok_and(is_own);
         connected.remember(self.id);
         let session = self.session;
         let attempt = format!("wait for job {}", self.id);
@@ -171,13 +175,20 @@ impl Running<'_> {
         let client = self.client;
         let output = self.output;
         let id = self.id;
-        let ended = watch(client, output, id, self.shows);
+        let ended = watch(client, output, id, self.shows, self.is_shared);
         tokio::pin!(ended);
         if !*interrupted {
             tokio::select! {
                 view = &mut ended => return view.map(Some),
-                () = self.stop.asked() => output.say(format!("cancelling {id}; press Ctrl-C again to detach from it")),
+                () = self.stop.asked() => {}
             }
+        }
+        if self.is_shared {
+            output.say(format!("not cancelled, because an earlier call has started it: quorla job cancel {id}"));
+            return Ok(None);
+        }
+        if !*interrupted {
+            output.say(format!("cancelling {id}; press Ctrl-C again to detach from it"));
         }
         *interrupted = true;
         tokio::select! {
@@ -236,8 +247,14 @@ impl Running<'_> {
 }
 
 /// Prints the job's output until it has ended. If the reader of a pipe exits, the job is cancelled, as a local program
-/// would end.
-async fn watch(client: &Client, output: &Output, job: JobId, shows: PrintMode) -> Result<JobView, Fault> {
+/// would end, unless it is shared.
+async fn watch(
+    client: &Client,
+    output: &Output,
+    job: JobId,
+    shows: PrintMode,
+    is_shared: bool,
+) -> Result<JobView, Fault> {
     if output.is_structured() || shows == PrintMode::Result {
         let ended = patiently(output, job, async || client.wait(job, None).await);
         return Ok(saying_why(client, output, job, ended).await?);
@@ -246,6 +263,7 @@ async fn watch(client: &Client, output: &Output, job: JobId, shows: PrintMode) -
     let printed = saying_why(client, output, job, print_all(client, output, &mut printer, job)).await;
     if let Err(fault) = &printed
         && fault.silent
+        && !is_shared
     {
         cancel(client, output, job, "the reader of its output has exited").await;
     }

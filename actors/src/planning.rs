@@ -12,25 +12,29 @@ use quorla_ledger::{
     command::{Assign, Command, DefinitionCommand},
     cost::CostCommand,
     defect::Defect,
-    ids::{Fence, TeamId},
+    ids::{Fence, JobId, TeamId},
     kept_event::Topic,
     ledger::Ledger,
     limits::{EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, TIMERS_FIRED_MAX},
     plan::{Plan, PlanCursor},
+    promise::Promises,
     queues::QueueName,
     record::MetaRecord,
     reply::Reply,
     tables::Table,
     units::Millis,
+    version::RETENTION_PROMISED,
 };
 
 use ages::{Ages, Sweep};
+use eviction::{Eviction, Excess};
 use permits::{Permits, Rated};
 use retention::{History, Retention};
 use schedules::Schedules;
 pub use task::Task;
 
 mod ages;
+mod eviction;
 mod permits;
 pub mod retention;
 mod schedules;
@@ -110,6 +114,10 @@ pub struct Planner {
     own_retention_min: Option<Millis>,
     /// The sweeps through ended jobs and ended arrays.
     sweeps: BTreeMap<Task, Sweep>,
+    /// A copy of the ledger's note.
+    promises: Promises,
+    /// The searches for ended jobs and ended arrays without a promise.
+    evictions: BTreeMap<Task, Eviction>,
     /// The last topic whose waiting steps were looked at.
     woken_upto: Option<Topic>,
     defect: Defect,
@@ -130,6 +138,8 @@ impl Planner {
             removed: None,
             own_retention_min: None,
             sweeps: BTreeMap::new(),
+            promises: Promises::default(),
+            evictions: BTreeMap::new(),
             woken_upto: None,
             defect,
         }
@@ -199,6 +209,9 @@ impl Planner {
         proposals.extend(self.assertion(ledger.meta()));
         self.removed = ledger.trust().teams().removed().next();
         self.own_retention_min = ledger.own_retention_min();
+        if self.promises != *ledger.promises() {
+            self.promises.clone_from(ledger.promises());
+        }
         self.end_retention_pauses(ledger.meta());
         self.sent(proposals)
     }
@@ -235,7 +248,8 @@ impl Planner {
             let commands = self.expiries(task, meta, history, now);
             if commands.is_empty() {
                 let sweeps_at = self.sweeps.get(&task).and_then(Sweep::continues_at);
-                self.retain_again_at.insert(task, sweeps_at.unwrap_or(now.after(RETENTION_PAUSE)));
+                let searches_at = self.evictions.get(&task).and_then(Eviction::continues_at);
+                self.retain_again_at.insert(task, searches_at.or(sweeps_at).unwrap_or(now.after(RETENTION_PAUSE)));
             }
             proposals.extend(commands.into_iter().map(|command| Proposal::new(task, command)));
         }
@@ -319,11 +333,12 @@ impl Planner {
     /// The commands that remove what is oldest of one kind. For jobs and requests, several go at once; each has its own
     /// records, and the horizon of requests only moves forward, so their order does not matter.
     fn expiries(&mut self, task: Task, meta: &MetaRecord, history: &dyn History, now: Millis) -> Vec<Command> {
-        let retention = self.retention;
+        let retention = self.retention.beside(&self.promises);
         match task {
             Task::ExpireJobs => {
                 let ages = Ages::new(self, history, now);
-                let mut jobs = retention.jobs(meta, history, ages.all_before());
+                let evicted = self.evict(task, retention.excess_of_jobs(meta), meta, history, now);
+                let mut jobs = evicted.unwrap_or_else(|| retention.jobs(meta, history, ages.all_before()));
                 let sweep = self.sweeps.entry(task).or_default();
                 let mut swept = sweep.next(&ages, history, Table::EndedAt, retention::ROUND_JOBS_MAX);
                 swept.retain(|job| !jobs.contains(job));
@@ -342,10 +357,12 @@ impl Planner {
             }
             Task::ExpireArrays => {
                 let ages = Ages::new(self, history, now);
+                let evicted = self.evict(task, retention.excess_of_arrays(meta), meta, history, now);
+                let oldest =
+                    evicted.map_or_else(|| retention.array(meta, history, ages.all_before()), |mut it| it.pop());
                 let sweep = self.sweeps.entry(task).or_default();
                 let swept = || sweep.next(&ages, history, Table::ArrayEndedAt, 1).pop();
-                let array = retention.array(meta, history, ages.all_before()).or_else(swept);
-                array.map(|array| Command::ExpireArray { array }).into_iter().collect()
+                oldest.or_else(swept).map(|array| Command::ExpireArray { array }).into_iter().collect()
             }
             Task::ExpireDeliveries => {
                 let deliveries = retention::deliveries(history, now);
@@ -373,10 +390,30 @@ impl Planner {
         }
     }
 
+    /// R167: the jobs or arrays without a promise that make up an excess. `None` if there are no promises, so that the oldest go.
+    fn evict(
+        &mut self,
+        task: Task,
+        excess: Excess,
+        meta: &MetaRecord,
+        history: &dyn History,
+        now: Millis,
+    ) -> Option<Vec<JobId>> {
+        if self.own_retention_min.is_none() || meta.command_version < RETENTION_PROMISED {
+            self.evictions.clear();
+            return None;
+        }
+        Some(self.evictions.entry(task).or_default().next(history, &self.promises, excess, now))
+    }
+
     /// Resumes the tasks that have a large surplus. [`Self::retention_is_due`] can't see that itself, because it has no ledger.
     fn end_retention_pauses(&mut self, meta: &MetaRecord) {
         let sweep = self.removed.map(|_| Task::SweepTeams);
-        self.retention.far_behind(meta).chain(sweep).for_each(|task| _ = self.retain_again_at.remove(&task));
+        self.retention
+            .beside(&self.promises)
+            .far_behind(meta)
+            .chain(sweep)
+            .for_each(|task| _ = self.retain_again_at.remove(&task));
     }
 
     fn expiry_is_due(&self, task: Task, now: Millis) -> bool {

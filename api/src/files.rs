@@ -51,7 +51,8 @@ pub enum FilesRef {
         /// `None`: the newest version.
         version: Option<u32>,
     },
-    /// What this job has saved; for an array, the files of all tasks that succeeded. It is looked up when an attempt starts.
+    /// What this job has saved; for an array, the files of all tasks, also of those that a retry has not repeated. It is looked up
+    /// when an attempt starts.
     SavedBy(JobId),
     /// The files of all these sets, which must agree where they have the same path. As text: each digest after a `+`.
     Joined(Vec<FilesDigest>),
@@ -66,6 +67,10 @@ pub struct JobFiles {
     /// The subdirectory that it is put into. Default: the job's directory itself.
     #[serde(default)]
     pub under: Option<String>,
+    /// Whether `job:ID` may be a job that has not succeeded, or an array of which only some tasks have. Otherwise the job that
+    /// gets these files fails at its start.
+    #[serde(default)]
+    pub partial: bool,
 }
 
 /// An earlier step of a run whose files a job gets, through `files_from`.
@@ -170,7 +175,7 @@ impl fmt::Display for FilesRef {
 
 impl From<FilesRef> for JobFiles {
     fn from(set: FilesRef) -> Self {
-        Self { set, under: None }
+        Self { set, under: None, partial: false }
     }
 }
 
@@ -302,7 +307,7 @@ mod tests {
             (job().save("../x"), "../x"),
             (job().save("/etc"), "/etc"),
             (job().save(""), "save"),
-            (job().files(JobFiles { set: set.into(), under: Some("a/../..".into()) }), "files"),
+            (job().files(JobFiles { under: Some("a/../..".into()), ..set.into() }), "files"),
             (JobRequest { working_directory: Some("/srv".into()), ..job().files(set) }, "working_directory"),
             (JobRequest { large_input: Some(set), ..job().stdin("x") }, "large_input"),
             (JobRequest { input_sets: vec![set; 257], ..job() }, "256"),

@@ -2,6 +2,7 @@
 
 use crate::definition::SkipReason;
 use crate::job::Restart;
+use crate::refusal::{ErrorBody, ErrorCode};
 use crate::secret::MaskedPart;
 use crate::view::{GapReason, JobPhase, JobView, PauseView};
 
@@ -51,7 +52,7 @@ impl JobView {
         is_run && self.command.is_empty() && self.function.is_none() && self.run_steps.is_empty()
     }
 
-    /// A warning for the user of its result, if masking has changed that or its state.
+    /// Says so if masking has changed its result or its state.
     #[must_use]
     pub fn masking_warning(&self) -> Option<String> {
         let parts = match self.masked[..] {
@@ -65,6 +66,20 @@ impl JobView {
              confidential: quorla secret set NAME --no-mask",
             self.name
         ))
+    }
+
+    /// R166: refuses its result if masking has changed that. `option` says how the caller can get it anyway.
+    ///
+    /// # Errors
+    /// `invalid_request`.
+    pub fn check_unmasked(&self, option: &str) -> Result<(), ErrorBody> {
+        if !self.masked.contains(&MaskedPart::Result) {
+            return Ok(());
+        }
+        let message = format!("read the output of {}: the value of a secret in it was replaced with ***", self.name);
+        let hint =
+            format!("To take it like that, use {option}. If it is not confidential: quorla secret set NAME --no-mask");
+        Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint(hint))
     }
 
     /// What is wrong with the files that it has got or saved.

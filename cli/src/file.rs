@@ -12,7 +12,9 @@ use std::collections::BTreeSet;
 use clap::{Args, Subcommand};
 use quorla_client::files::SetPath;
 use quorla_client::limits::ENTRIES_LISTED_MAX;
-use quorla_client::{Client, EntriesQuery, Error, ErrorCode, FileSet, FilesRef, JobId, check_files_name};
+use quorla_client::{
+    Client, EntriesQuery, Error, ErrorCode, FileSet, FilesRef, JobId, JobState, JobView, check_files_name,
+};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -29,6 +31,7 @@ pub(crate) const ABOUT_SETS: &str = "A file set is a directory that the cluster 
 const JOB: &str = "job:";
 /// Marks a name as that of a set.
 const SET: &str = "set:";
+const PARTIAL_HELP: &str = "Accept the files of a job that has not succeeded, or of only some tasks of an array";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FileCommand {
@@ -64,6 +67,8 @@ struct SetPathArguments {
     /// A file or directory in the set [default: all of it]
     #[arg(value_name = "PATH_IN_SET")]
     path: Option<std::ffi::OsString>,
+    #[arg(long, help = PARTIAL_HELP)]
+    partial: bool,
 }
 
 pub(crate) async fn run(command: FileCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
@@ -85,7 +90,7 @@ fn path_in_set(typed: Option<&std::ffi::OsStr>) -> Result<Option<SetPath>, Fault
     parsed.map_err(|error| Fault::usage(error.to_string()).hint("Write the path as `quorla file list SET` shows it."))
 }
 
-/// Finds the set that a user means by this text.
+/// Finds the set that a user means by this text, also if it is only a part of what a job should have made.
 async fn find(connected: &Connected, text: &str) -> Result<(FilesRef, FileSet), Fault> {
     let client = &connected.client;
     let reference = match (text.strip_prefix(JOB), text.strip_prefix(SET)) {
@@ -100,21 +105,30 @@ async fn find(connected: &Connected, text: &str) -> Result<(FilesRef, FileSet), 
         },
         _ => text.parse().map_err(Error::from)?,
     };
-    let set = client.file_set(reference.clone()).await?;
+    let set = client.partial_file_set(reference.clone()).await?;
     Ok((reference, set))
 }
 
-/// The same, and warns if they may be only a part of what a job should have made.
-async fn find_and_warn(connected: &Connected, text: &str, output: &Output) -> Result<(FilesRef, FileSet), Fault> {
-    let (reference, set) = find(connected, text).await?;
-    warn_of_shortfall(text, &set, output);
-    Ok((reference, set))
+/// The same, but a part is refused unless `partial` asks for it.
+async fn find_usable(connected: &Connected, text: &str, partial: bool, output: &Output) -> Result<FileSet, Fault> {
+    usable(text, find(connected, text).await?.1, partial, output)
 }
 
-fn warn_of_shortfall(text: &str, set: &FileSet, output: &Output) {
-    if let Some(shortfall) = set.shortfall {
-        output.say(format!("quorla: warning: {text}: {shortfall}"));
+/// R164: refuses a part of a job's files, unless `partial` asks for it.
+fn usable(text: &str, set: FileSet, partial: bool, output: &Output) -> Result<FileSet, Fault> {
+    if !partial {
+        set.whole("--partial").map_err(Error::from)?;
     }
+    if let Some(shortfall) = set.shortfall {
+        output.say(format!("quorla: {text}: {shortfall}"));
+    }
+    Ok(set)
+}
+
+/// The arguments with which `file get` and `file list` take what this job has saved.
+pub(crate) fn set_of(job: &JobView) -> String {
+    let flag = if job.state == JobState::Succeeded { "" } else { " --partial" };
+    format!("{}{flag}", job.id.short())
 }
 
 /// For completion: the files and directories of a set that are next to or below this partial path.

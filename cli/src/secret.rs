@@ -77,7 +77,7 @@ pub(crate) struct Set {
     /// Read the value from this file [default: standard input, or a prompt on a terminal]
     #[arg(short, long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Do not replace the value with *** in the output and results of jobs
+    /// Do not replace the value with *** in the output of jobs, and allow it in results
     #[arg(long)]
     no_mask: bool,
     #[command(flatten)]
@@ -123,7 +123,7 @@ async fn set(arguments: Set, session: &Session, output: &Output) -> Result<Docum
     let changed = client.put_secret(&name, &value, idempotency_key, no_mask, allow).await?;
     if !no_mask && SecretValue::new(value).is_short() {
         output.say(format!(
-            "quorla: warning: the value is short. Jobs with this secret get *** wherever their output or result contains it, \
+            "quorla: warning: the value is short. Steps and calls with this secret fail if their result contains it, \
              even by chance. If it is not confidential: quorla secret set {name} --no-mask"
         ));
     }

@@ -139,7 +139,15 @@ async fn create(
             return Err(checked.refusal(ErrorCode::InvalidRequest, "a team has this name already").into());
         }
         output.say(format!("quorla: the team {name} would be created (profile {profile})"));
-        return Ok(TeamView { name, number: 0, settings, usage: Default::default(), running: 0, waiting: 0 });
+        return Ok(TeamView {
+            name,
+            number: 0,
+            settings,
+            usage: Default::default(),
+            running: 0,
+            waiting: 0,
+            retention: Vec::new(),
+        });
     }
     let team = client.create_team(&name, settings, terms.idempotency_key).await?;
     output.say(format!("quorla: the team {name} is created (profile {profile})"));

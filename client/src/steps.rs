@@ -151,9 +151,18 @@ impl Steps {
     ///
     /// # Errors
     /// [`Error::CallFailed`] when the step does not succeed; [`Error::Refused`] with `step_differs` when it differs
-    /// from the recorded step, and with `attempt_is_over` when the job no longer runs here.
+    /// from the recorded step, with `attempt_is_over` when the job no longer runs here, and with `invalid_request` when
+    /// masking has changed its output.
     pub async fn run(&self, name: &str, job: JobRequest) -> Result<StepEnd, Error> {
         whole(name, self.finish(name, self.count(name), with_whole_output(job)).await?)
+    }
+
+    /// As [`Steps::run`], but the output may have `***` in place of a secret.
+    ///
+    /// # Errors
+    /// As [`Steps::run`].
+    pub async fn run_masked(&self, name: &str, job: JobRequest) -> Result<StepEnd, Error> {
+        uncut(name, self.finish(name, self.count(name), with_whole_output(job)).await?)
     }
 
     /// As [`Steps::run`], and what the step writes to its standard output is part of the output of this call. It needs
@@ -266,7 +275,8 @@ impl Steps {
         }
     }
 
-    /// As [`Steps::run`], but the caller gives the count, and a step that did not succeed is returned too.
+    /// As [`Steps::run`], but the caller gives the count, and a step that did not succeed, or whose output is cut or
+    /// masked, is returned too.
     ///
     /// # Errors
     /// [`Error::Refused`] as [`Steps::run`].
@@ -390,8 +400,15 @@ fn result_of<O: DeserializeOwned>(function: String, end: StepEnd) -> Result<O, E
     result.map_err(|source| Error::ForeignResult { function, job, source })
 }
 
-/// Checks that the step has succeeded, and that its output is complete.
+/// Checks that the step has succeeded, and that its output is complete and unchanged.
 fn whole(name: &str, end: StepEnd) -> Result<StepEnd, Error> {
+    let end = uncut(name, end)?;
+    end.job.check_unmasked("Steps::run_masked")?;
+    Ok(end)
+}
+
+/// Checks that the step has succeeded, and that its output is complete.
+fn uncut(name: &str, end: StepEnd) -> Result<StepEnd, Error> {
     match end.job.state {
         JobState::Succeeded if end.output.bytes_omitted > 0 => {
             let message = format!("read the output of the step {name}: it is too long, and only its end is kept");

@@ -32,6 +32,7 @@ pub(crate) mod notification;
 pub(crate) mod pause;
 pub(crate) mod policy;
 pub(crate) mod pool;
+mod promise;
 pub(crate) mod question;
 mod receive;
 pub(crate) mod request;

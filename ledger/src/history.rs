@@ -10,16 +10,15 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use crate::{
-    array::ArrayRecord,
     command::{Command, Request},
-    definition::DefinitionRecord,
-    files::read,
-    ids::{JobId, TeamId},
+    files::{decode, read},
+    ids::JobId,
     ledger::{Ledger, Records},
-    record::{JobRecord, QueueLimitsRecord},
-    spec::JobSpec,
+    promise::Promises,
+    record::JobRecord,
+    step::StepList,
     tables::{self, Key, Table},
-    units::Millis,
+    units::{Bytes, Millis},
 };
 
 /// Nodes that are remembered as writers of the archive. Beyond that, the one that wrote longest ago is forgotten.
@@ -69,6 +68,8 @@ pub enum HistoryCommand {
         /// Those of its jobs that the ledger had removed by then.
         missing: Vec<End>,
     },
+    /// Replaces the note of which teams have used their shares for jobs with a retention (R167).
+    NotePromises(Promises),
 }
 
 /// The end of a job, array or task. They are archived in this order.
@@ -158,18 +159,11 @@ impl Ledger {
     }
 }
 
-/// The retention of the definition that has created an ended job or array, or else that of its queue.
-pub fn own_retention(records: &(impl Records + ?Sized), job: JobId) -> Option<Millis> {
-    let of = |team: TeamId, definition: Option<&str>, queue: &str| {
-        let of_definition = |name| read::<DefinitionRecord>(records, &tables::definition(team, name))?.retention;
-        let of_queue = || read::<QueueLimitsRecord>(records, &tables::queue_limits(team, queue))?.retention;
-        definition.and_then(of_definition).or_else(of_queue)
-    };
-    if job.is_plain() {
-        let record: JobRecord = read(records, &tables::ended(job))?;
-        return of(record.team(), record.origin().map(|origin| origin.definition.as_str()), &record.queue);
-    }
-    let record: ArrayRecord = read(records, &tables::array(job))?;
-    let origin = record.run.and_then(|_| read::<JobSpec>(records, &tables::spec(job))?.origin);
-    of(record.team(), origin.as_ref().map(|origin| origin.definition.as_str()), &record.queue)
+/// The bytes that removing an ended job frees in the ledger's count: its record, its other records, and its steps.
+pub fn kept_bytes(records: &(impl Records + ?Sized), job: JobId) -> u64 {
+    let Some(bytes) = records.read(&tables::ended(job)) else { return 0 };
+    let record: JobRecord = decode(&bytes);
+    let list = record.extras.as_ref().and_then(|extras| extras.list);
+    let steps = list.and_then(|list| read::<StepList>(records, &tables::step_list(list)));
+    Bytes::of(&bytes).0 + record.kept_bytes.0 + steps.map_or(0, |list| list.bytes.0)
 }

@@ -109,6 +109,7 @@ pub(crate) struct Hot {
     pub(crate) takeover: Option<crate::takeover::Takeover>,
     pub(crate) encryption_key: Option<crate::encryption::Fingerprint>,
     pub(crate) named_jobs: named_jobs::NamedJobs,
+    pub(crate) promises: crate::promise::Promises,
     /// A copy of [`crate::record::MetaRecord::command_version`], for placement.
     pub(crate) command_version: u8,
     pub(crate) defect: Defect,

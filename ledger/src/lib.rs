@@ -40,6 +40,7 @@ mod place;
 pub mod plan;
 pub mod pool;
 pub mod principal;
+pub mod promise;
 pub mod question;
 pub mod queues;
 pub mod record;

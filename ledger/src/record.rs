@@ -343,6 +343,14 @@ impl AttemptRecord {
     }
 }
 
+impl JobRecord {
+    /// Whether masking has changed the result of its last attempt (R166).
+    #[must_use]
+    pub fn has_masked_result(&self) -> bool {
+        self.attempts.last().is_some_and(|last| matches!(&last.course, Course::Ended { end, .. } if end.masked.result))
+    }
+}
+
 impl JobState {
     /// Whether it is a final state.
     pub const fn is_ended(&self) -> bool {

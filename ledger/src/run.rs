@@ -104,6 +104,8 @@ pub enum Flaw {
     TasksAreTooMany,
     /// It is more than a run keeps, or than a job may be given.
     IsTooLarge,
+    /// Masking has replaced the value of a secret in it (R166).
+    IsMasked,
 }
 
 /// Why a step did not run.

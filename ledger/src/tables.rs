@@ -198,6 +198,8 @@ pub enum Table {
     Erasures = b'!',
     /// [`crate::erasure::Tombstone`] by digest of (queue, function, key, idempotency key).
     Tombstones = b'>',
+    /// The one [`crate::promise::Promises`]: read at start-up.
+    Promises = b'|',
 }
 
 /// The key of the one meta record.

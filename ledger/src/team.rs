@@ -198,6 +198,8 @@ pub enum TeamRefusal {
     UserIsFixed,
     /// A sandbox would reach a host that the list of its team lacks (R79).
     HostIsNotAllowed(quorla_api::AllowedHost),
+    /// The job would have a retention, and the team's jobs with one take all of its share (R167).
+    RetentionShareIsUsed(Box<quorla_api::RetentionShare>),
 }
 
 /// All teams, in memory.

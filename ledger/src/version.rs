@@ -88,6 +88,12 @@ pub const LATE_DEFAULTS: u8 = 4;
 pub const LARGE_VALUES: u8 = 4;
 /// From this version on, the end of a call can have its last progress.
 pub const LAST_PROGRESS: u8 = 5;
+/// From this version on, an array that repeats another one keeps that, and so does a job that gets its files (R164).
+pub const KEEPS_RETRIED_ARRAYS: u8 = 5;
+/// From this version on, no step, condition or undo gets a result that masking has changed (R166).
+pub const MASKED_RESULTS_REFUSED: u8 = 5;
+/// From this version on, no job is removed before the end of the retention that its queue or definition names (R167).
+pub const RETENTION_PROMISED: u8 = 5;
 const _: () = assert!(OLDEST_VERSION <= COMMAND_VERSION, "this build knows it");
 
 impl Ledger {

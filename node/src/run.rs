@@ -18,6 +18,7 @@ mod notices;
 mod open;
 mod partition;
 mod parts;
+mod promises;
 mod raise;
 mod report;
 mod services;

@@ -5,6 +5,7 @@ mod kept_events;
 mod limits;
 mod models;
 mod networks;
+mod promises;
 mod services;
 mod steps;
 mod teams;
@@ -81,6 +82,8 @@ fn each_row_of_the_table_is_about_a_type_that_an_older_version_can_read() {
     samples.extend(models.iter().map(|sample| &**sample));
     let cached = cached();
     samples.extend(cached.iter().map(|sample| &**sample));
+    let promises = promises::samples();
+    samples.extend(promises.iter().map(|sample| &**sample));
     let limits = limits::samples();
     samples.extend(limits.iter().map(|sample| &**sample));
     let wrong = GROWTH.check(&samples);

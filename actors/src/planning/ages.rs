@@ -7,8 +7,9 @@ use std::ops::ControlFlow;
 
 use quorla_ledger::{
     Defect,
-    history::{ArchiveHead, PlannedBatch, own_retention},
+    history::{ArchiveHead, PlannedBatch},
     ids::JobId,
+    promise::Promise,
     tables::{self, Table},
     units::Millis,
 };
@@ -91,7 +92,7 @@ impl Sweep {
                 return ControlFlow::Break(());
             }
             looked += 1;
-            if at < ages.before(own_retention(history, job).unwrap_or(ages.usual)) {
+            if at < ages.before(Promise::read(history, job).map_or(ages.usual, |promise| promise.retention)) {
                 next.get_or_insert_with(|| key.to_vec());
                 due.push(job);
             }

@@ -12,6 +12,7 @@ use quorla_ledger::{
     command::{Command, DefinitionCommand},
     cost::{Day, EXPIRED_SUMS_MAX, SumKey},
     event::EventPage,
+    history::kept_bytes,
     ids::{JobId, RequestId, TeamId},
     kept_event::{KeptEntry, KeptHead},
     ledger::{Records, Tables},
@@ -21,14 +22,14 @@ use quorla_ledger::{
         EVENTS_BYTES_MAX, EXPIRED_JOBS_MAX, EXPIRED_KEPT_MAX, EXPIRED_RECORDS_MAX, KEPT_EVENTS_AGE, KEPT_EVENTS_BYTES,
     },
     memory::MemoryTables,
-    record::{JobRecord, MetaRecord, Stored},
-    step::StepList,
+    promise::{Promises, RetentionLimit},
+    record::{MetaRecord, Stored},
     tables::{self, Table},
     team::{SWEPT, SWEPT_KEYS_MAX, TeamCommand},
     units::{Bytes, Millis},
 };
 
-use super::Task;
+use super::{Task, eviction::Excess};
 
 /// Jobs that one round removes, in several commands at once: one at a time would be slower than jobs can end.
 pub(super) const ROUND_JOBS_MAX: usize = 16 * EXPIRED_JOBS_MAX;
@@ -140,11 +141,35 @@ impl Retention {
     /// The next ended array to remove, oldest end first. It is removed with all its tasks. If another array reads its items, it
     /// stays until that array is removed.
     pub(super) fn array(&self, meta: &MetaRecord, history: &dyn History, before: Millis) -> Option<JobId> {
-        let surplus = meta.ended_arrays > self.arrays_max
-            || meta.ended_tasks > self.tasks_max
-            || meta.ended_array_bytes > self.arrays_bytes_max;
+        let surplus = self.excess_of_arrays(meta).count > 0;
         let (at, array) = select(history, Table::ArrayEndedAt, 1, |key, _| tables::array_of_ended_at(key)).pop()?;
         (surplus || at < before).then_some(array)
+    }
+
+    /// How many ended jobs, and bytes of them, are beyond the limits.
+    pub(super) const fn excess_of_jobs(&self, meta: &MetaRecord) -> Excess {
+        let Surplus { jobs, job_bytes, .. } = self.surplus(meta);
+        Excess { table: Table::EndedAt, count: jobs, bytes: job_bytes.0 }
+    }
+
+    /// One array, if any limit of arrays is exceeded.
+    pub(super) fn excess_of_arrays(&self, meta: &MetaRecord) -> Excess {
+        let is_exceeded = meta.ended_arrays > self.arrays_max
+            || meta.ended_tasks > self.tasks_max
+            || meta.ended_array_bytes > self.arrays_bytes_max;
+        Excess { table: Table::ArrayEndedAt, count: is_exceeded.into(), bytes: 0 }
+    }
+
+    /// R167: these limits, raised where promises would leave no room for other jobs.
+    pub(super) fn beside(self, promises: &Promises) -> Self {
+        Self {
+            jobs_max: promises.raised(RetentionLimit::Jobs, self.jobs_max),
+            jobs_bytes_max: Bytes(promises.raised(RetentionLimit::JobsBytes, self.jobs_bytes_max.0)),
+            arrays_max: promises.raised(RetentionLimit::Arrays, self.arrays_max),
+            tasks_max: promises.raised(RetentionLimit::Tasks, self.tasks_max),
+            arrays_bytes_max: Bytes(promises.raised(RetentionLimit::ArraysBytes, self.arrays_bytes_max.0)),
+            ..self
+        }
     }
 
     /// Requests to forget, oldest first.
@@ -290,16 +315,6 @@ pub(super) fn sweep(history: &dyn History, team: TeamId) -> Command {
         });
     }
     TeamCommand::Sweep { team, keys }.into()
-}
-
-/// The bytes that removing an ended job frees in the ledger's count: its record, its other records, and its steps.
-fn kept_bytes(history: &dyn History, job: JobId) -> u64 {
-    let Some(bytes) = history.read(&tables::ended(job)) else { return 0 };
-    let record = codec::decode::<Stored<JobRecord>>(&bytes).map(|Stored::V1(record)| record);
-    let steps = record.as_ref().and_then(|record| history.read(&tables::step_list(record.extras.as_ref()?.list?)));
-    let steps = steps.and_then(|bytes| codec::decode::<Stored<StepList>>(&bytes));
-    let beside = record.map_or(0, |record| record.kept_bytes.0) + steps.map_or(0, |Stored::V1(list)| list.bytes.0);
-    beside + Bytes::of(&bytes).0
 }
 
 impl History for MemoryTables {

@@ -4,6 +4,7 @@ mod borrowed;
 mod definitions;
 mod pauses;
 mod pools;
+mod promises;
 mod rates;
 mod teams;
 mod years;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{FilesDigest, PieceHash};
 use crate::payload::Payload;
+use crate::refusal::{ErrorBody, ErrorCode};
 
 /// A file set that the cluster has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,13 +30,26 @@ pub struct FileSet {
 pub struct Shortfall {
     /// The number of the array's tasks, with those that a retry has not repeated. 0 for a single job.
     pub tasks: u32,
-    /// How many of them have not succeeded in this array, so that their files are missing. 1 for a single job that has not
+    /// How many of them have not succeeded, or belong to an earlier array that has expired. 1 for a single job that has not
     /// succeeded.
     pub not_succeeded: u32,
     /// How many have succeeded with `warnings` in their `saved`.
     pub with_warnings: u32,
     /// The index of the first such task.
     pub first_with_warnings: u32,
+}
+
+impl FileSet {
+    /// R164: this set, unless it is only a part of what its job should make. `option` says how the caller can ask for a part.
+    ///
+    /// # Errors
+    /// `invalid_request`.
+    pub fn whole(self, option: &str) -> Result<Self, ErrorBody> {
+        let Some(shortfall) = self.shortfall.filter(|shortfall| shortfall.not_succeeded > 0) else { return Ok(self) };
+        let message = format!("look up files: {}", Shortfall { with_warnings: 0, ..shortfall });
+        let hint = format!("Wait for the job, or retry it. To take the files that it has now, use {option}.");
+        Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint(hint))
+    }
 }
 
 impl fmt::Display for Shortfall {
@@ -50,7 +64,7 @@ impl fmt::Display for Shortfall {
         let succeeded = tasks.saturating_sub(not_succeeded);
         let missing = (not_succeeded > 0).then(|| {
             format!(
-                "these are the files of only {succeeded} of {tasks} tasks; the others have not succeeded in this array"
+                "these are the files of only {succeeded} of {tasks} tasks; the others have not succeeded, or have expired"
             )
         });
         let warned = (with_warnings > 0).then(|| {

@@ -8,6 +8,7 @@ use crate::amount;
 use crate::ids::RequestId;
 use crate::operation::{Access, Answered, Effect, Operation, Reach};
 use crate::request::ReadLevel;
+use crate::retention::RetentionShare;
 
 /// A request about teams.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,6 +83,9 @@ pub struct TeamView {
     pub running: u64,
     /// Its jobs and tasks that wait for a node or a worker.
     pub waiting: u64,
+    /// The limits of which its jobs with a retention take nearly all that the team may keep, or more.
+    #[serde(default)]
+    pub retention: Vec<RetentionShare>,
 }
 
 impl TeamView {

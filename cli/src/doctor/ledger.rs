@@ -14,6 +14,7 @@ pub(super) async fn findings(client: &Client, status: &ClusterStatus) -> Vec<Fin
     found.extend(super::services::findings(client).await);
     if let Ok(teams) = client.teams().await {
         found.extend(super::teams::finding(&teams, &status.nodes));
+        found.extend(super::teams::of_retention(&teams));
     }
     if let Ok(tokens) = client.tokens().await {
         found.extend(super::pools::findings(&tokens, &status.nodes, wall_ms()));

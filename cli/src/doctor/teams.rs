@@ -1,4 +1,4 @@
-//! Checks whether jobs of `default` can undermine the separation of teams.
+//! Checks whether jobs of `default` can undermine the separation of teams, and whether a team keeps too many ended jobs.
 //!
 //! The processes of other teams have users of their own. Those of `default` run as they did before there were teams, which
 //! may be as the node's user or as root. Such a job can read the node's key, and with it everything in the cluster.
@@ -31,4 +31,19 @@ pub(super) fn finding(teams: &[TeamView], nodes: &[NodeView]) -> Option<Finding>
         "on these nodes, set resources.run_as_default and take root out of resources.run_as; or: quorla team set default \
          --sandbox; or give tokens without a team only to administrators",
     ))
+}
+
+/// R167: one finding for each limit of which a team has used its share, or nearly.
+pub(super) fn of_retention(teams: &[TeamView]) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for team in teams {
+        for share in &team.retention {
+            let keeps = format!("the retentions of the team {} keep {share}", team.name);
+            found.push(match share.is_used_up() {
+                true => Finding::problem("retention", format!("{keeps}; more are refused"), share.remedy()),
+                false => Finding::warning("retention", format!("{keeps}; more will be refused"), share.remedy()),
+            });
+        }
+    }
+    found
 }

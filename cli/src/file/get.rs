@@ -10,7 +10,7 @@ use quorla_client::{Client, Error, Files, FilesDigest, REMOVED_PATH, Saved, Tran
 use serde_json::json;
 
 use super::bar::showing;
-use super::{SetPathArguments, extent, find_and_warn, not_in_set, path_in_set};
+use super::{SetPathArguments, extent, find_usable, not_in_set, path_in_set};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table};
@@ -23,7 +23,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla file get last out/model.b
     quorla file get last report.md --to - | less\n  quorla file get last --to - | tar -t\n\n\
     Files that are here already and equal are not downloaded again, so an interrupted download continues with the next file. \
     If one differs, nothing is written without --force. Other files in the directory stay.\n\n\
-    The files of an array are those of all its tasks that succeeded; a warning says if others are missing. A step of a run is RUN/STEP, such as last/extract.";
+    The files of an array are those of all its tasks, also after a retry. A step of a run is RUN/STEP, such as last/extract.";
 
 /// How long an interrupted download may take to remove its incomplete file.
 const CLEAN_UP_MAX: Duration = Duration::from_secs(2);
@@ -56,7 +56,7 @@ pub(super) async fn run(arguments: Get, session: &Session, output: &Output) -> R
     let Get { within, to, force } = arguments;
     let path = path_in_set(within.path.as_deref())?;
     let connected = session.connect().await?;
-    let (_, set) = find_and_warn(&connected, &within.set, output).await?;
+    let set = find_usable(&connected, &within.set, within.partial, output).await?;
     let list = connected.client.file_list(set.digest).await?;
     let is_workspace = list.has_attributes() || list.check_links().is_err();
     let links = if is_workspace { Links::Any } else { Links::Inside };

@@ -6,9 +6,9 @@ use quorla_client::{
 };
 use serde_json::json;
 
-use super::extent;
 use super::send::{FileFlags, Sender};
 use super::source::{self, Source};
+use super::{PARTIAL_HELP, extent};
 use crate::dry_run::DryRun;
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -40,6 +40,8 @@ pub(crate) struct Put {
     /// Also upload .git, .env*, .DS_Store and files that .gitignore or .quorlaignore excludes
     #[arg(long)]
     no_ignore: bool,
+    #[arg(long, help = PARTIAL_HELP)]
+    partial: bool,
     /// List the local files that would be part of the set, and send nothing
     #[arg(long)]
     dry_run: bool,
@@ -75,8 +77,8 @@ fn name(text: &str) -> Result<String, String> {
 }
 
 pub(super) async fn put(arguments: Put, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let Put { sources, name, no_ignore, dry_run, idempotency_key } = arguments;
-    let files = FileFlags::new(sources, no_ignore);
+    let Put { sources, name, no_ignore, partial, dry_run, idempotency_key } = arguments;
+    let files = FileFlags::new(sources, no_ignore, partial);
     if dry_run {
         if let Some(name) = &name {
             // The files have no digest in the cluster yet, and all changes of a name need the same permission.

@@ -32,6 +32,8 @@ pub(crate) struct FileFlags {
     /// Also upload .git, .env*, .DS_Store and files that .gitignore or .quorlaignore excludes
     #[arg(long, requires = "files")]
     no_ignore: bool,
+    #[arg(long, requires = "files", help = super::PARTIAL_HELP)]
+    partial: bool,
 }
 
 /// The destination of uploads.
@@ -73,7 +75,7 @@ impl<'a> Sender<'a> {
     }
 
     /// A digest keeps the set from expiring with its job. If the new job waits for others, the set may not exist yet.
-    async fn job(self, text: &str, waits: bool) -> Result<FilesRef, Fault> {
+    async fn job(self, text: &str, waits: bool, partial: bool) -> Result<FilesRef, Fault> {
         let saved = FilesRef::SavedBy(match self.connected {
             Some(connected) => connected.job(text).await?,
             None => self.client.resolve(text).await?,
@@ -81,15 +83,14 @@ impl<'a> Sender<'a> {
         if waits {
             return Ok(saved);
         }
-        let set = self.client.file_set(saved).await?;
-        super::warn_of_shortfall(text, &set, self.output);
-        Ok(set.digest.into())
+        let set = self.client.partial_file_set(saved).await?;
+        Ok(super::usable(text, set, partial, self.output)?.digest.into())
     }
 }
 
 impl FileFlags {
-    pub(super) const fn new(files: Vec<Source>, no_ignore: bool) -> Self {
-        Self { files, no_ignore }
+    pub(super) const fn new(files: Vec<Source>, no_ignore: bool, partial: bool) -> Self {
+        Self { files, no_ignore, partial }
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
@@ -98,7 +99,7 @@ impl FileFlags {
 
     /// Placeholders for the sets, so that a mistake in a job is found before a long upload. [`Self::fill`] replaces them.
     pub(crate) fn placeholders(&self) -> Vec<JobFiles> {
-        self.files.iter().map(|source| job_files(NOT_YET_SENT.into(), source.under.as_ref())).collect()
+        self.files.iter().map(|source| self.job_files(NOT_YET_SENT.into(), source.under.as_ref())).collect()
     }
 
     /// Uploads the files, and gives them to each job that has their placeholders.
@@ -112,7 +113,7 @@ impl FileFlags {
             check(job)?;
         }
         let sets = self.send(sender, jobs.iter().any(|job| !job.after.is_empty())).await?;
-        let files: Vec<JobFiles> = sets.into_iter().map(|(set, under)| job_files(set, under.as_ref())).collect();
+        let files: Vec<JobFiles> = sets.into_iter().map(|(set, under)| self.job_files(set, under.as_ref())).collect();
         jobs.into_iter().for_each(|job| job.files.clone_from(&files));
         Ok(())
     }
@@ -153,6 +154,11 @@ impl FileFlags {
         Ok(merge(&layers.collect::<Vec<_>>(), Overlap::LaterWins, Links::Inside).map_err(Error::from)?)
     }
 
+    fn job_files(&self, set: FilesRef, under: Option<&SetPath>) -> JobFiles {
+        let under = under.map(|under| under.as_path().to_string_lossy().into_owned());
+        JobFiles { partial: self.partial && matches!(set, FilesRef::SavedBy(_)), set, under }
+    }
+
     /// Everything is read and looked up before the first byte is sent.
     async fn send(&self, sender: Sender<'_>, waits: bool) -> Result<Vec<(FilesRef, Option<SetPath>)>, Fault> {
         let scans = self.scans(sender.output).await?;
@@ -161,7 +167,7 @@ impl FileFlags {
         for Source { under, place } in &self.files {
             let set = match place {
                 SourceLocation::Here(_) => digests.next().expect("each local source has a scan").into(),
-                SourceLocation::Job(job) => sender.job(job, waits).await?,
+                SourceLocation::Job(job) => sender.job(job, waits, self.partial).await?,
                 SourceLocation::Set(set) => sender.checked(set).await?,
             };
             sets.push((set, under.clone()));
@@ -198,8 +204,4 @@ pub(crate) async fn scan(path: &Path, ignore: bool, output: &Output) -> Result<A
         output.say(format!("quorla: not sent{within}: {}", scan.skipped()));
     }
     Ok(scan)
-}
-
-fn job_files(set: FilesRef, under: Option<&SetPath>) -> JobFiles {
-    JobFiles { set, under: under.map(|under| under.as_path().to_string_lossy().into_owned()) }
 }

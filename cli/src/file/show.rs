@@ -9,7 +9,7 @@ use quorla_client::words::who;
 use quorla_client::{Client, EntryKind, FileEntry, FileSet, FilesRef, Payload, SignFileUrl, StoreStatus};
 use quorla_definitions::value::span_ms;
 
-use super::{SetPathArguments, extent, find, find_and_warn, not_in_set, path_in_set};
+use super::{PARTIAL_HELP, SetPathArguments, extent, find, find_usable, not_in_set, path_in_set};
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::output::{Document, Output, Table, date, json};
@@ -28,6 +28,8 @@ pub(crate) struct List {
     /// A file or directory in the set [default: all of it]
     #[arg(value_name = "PATH_IN_SET")]
     path: Option<OsString>,
+    #[arg(long, help = PARTIAL_HELP)]
+    partial: bool,
 }
 
 #[derive(Debug, Args)]
@@ -50,7 +52,7 @@ pub(super) async fn list(arguments: List, session: &Session, output: &Output) ->
     let path = path_in_set(arguments.path.as_deref())?;
     let connected = session.connect().await?;
     let Some(text) = arguments.set else { return names(&connected.client).await };
-    let (_, set) = find_and_warn(&connected, &text, output).await?;
+    let set = find_usable(&connected, &text, arguments.partial, output).await?;
     let list = connected.client.file_list(set.digest).await?;
     let found = match &path {
         Some(path) if list.under(path).is_empty() => return Err(not_in_set(&text, path)),
@@ -94,7 +96,7 @@ pub(super) async fn info(arguments: Info, session: &Session) -> Result<Document,
 pub(super) async fn url(arguments: Url, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let path = path_in_set(arguments.within.path.as_deref())?;
     let connected = session.connect().await?;
-    let (_, set) = find_and_warn(&connected, &arguments.within.set, output).await?;
+    let set = find_usable(&connected, &arguments.within.set, arguments.within.partial, output).await?;
     let path = path.map_or_else(Payload::default, |path| path.as_bytes().into());
     let request = SignFileUrl { set: set.digest.into(), path, expires_in_ms: arguments.expires };
     let signed = connected.client.sign_file_url(request).await?;

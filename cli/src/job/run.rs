@@ -211,7 +211,6 @@ impl Running<'_> {
             && let Some(result) = self.client.result_of(job).await?
         {
             print_result(&result, output)?;
-            job.masking_warning().into_iter().for_each(|warning| output.say(format!("quorla: warning: {warning}")));
         }
         if let Some(first) = job.cached_from.filter(|_| output.draws_progress()) {
             output.say(format!("quorla: not run again: this is the cached result of job {}", first.short()));
@@ -227,7 +226,7 @@ impl Running<'_> {
 
     fn advise(&self, job: &JobView) {
         if job.saved.as_ref().is_some_and(|saved| saved.files.is_some()) && self.output.draws_progress() {
-            self.output.say(format!("quorla: its files are saved: quorla file get {}", job.id.short()));
+            self.output.say(format!("quorla: its files are saved: quorla file get {}", crate::file::set_of(job)));
         }
         if let Some(workspace) = job.workspace.as_deref().filter(|_| self.output.draws_progress())
             && let Some(saved) = workspace.saved

@@ -110,7 +110,7 @@ fn table(job: &JobView, on_screen: bool) -> Table {
         0 => None,
         sets => Some(saved.files.map_or_else(|| format!("{sets} sets"), |set| set.to_string())),
     });
-    table.maybe("saved files", saved.map(|sets| format!("{sets} (quorla file list {})", job.id.short())));
+    table.maybe("saved files", saved.map(|sets| format!("{sets} (quorla file list {})", crate::file::set_of(job))));
     table.maybe("workspace", job.workspace.as_ref());
     job.files_warnings().iter().for_each(|warning| table.pair("warning", warning));
     table

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::Args;
 use quorla_client::{
-    JobRequest, JobState, StepTerms, Steps, When,
+    Error, JobRequest, JobState, StepTerms, Steps, When,
     limits::{NAME_BYTES_MAX, OUTPUT_TAIL_BYTES_MAX},
     words::shell_words,
 };
@@ -60,6 +60,9 @@ pub(crate) struct Step {
     /// Keep a failure in later attempts and retries, once another step has followed; for scripts that act on the exit code
     #[arg(long, conflicts_with = "when")]
     keep_failure: bool,
+    /// Print the step's output even if the value of a secret in it was replaced with ***
+    #[arg(long, conflicts_with = "when")]
+    masked: bool,
     /// Program and its arguments
     #[arg(required_unless_present = "image", trailing_var_arg = true, value_name = "COMMAND")]
     command: Vec<String>,
@@ -72,7 +75,7 @@ pub(crate) async fn run(arguments: Step, output: &Output) -> Result<Exit, Fault>
 }
 
 async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
-    let Step { step, stdin, when, undo, keep_failure, command, request } = arguments;
+    let Step { step, stdin, when, undo, keep_failure, masked, command, request } = arguments;
     if request.is_named() {
         return Err(Fault::usage("run a step: its name comes first, and its job has the same name")
             .hint("Leave out --name and --idempotency-key."));
@@ -125,10 +128,10 @@ async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
             Fault::new(Exit::LIMITED, "limit_exceeded", message).hint("Let it write to a file, and add --save FILE.")
         );
     }
-    output.raw(end.output.bytes.as_bytes())?;
-    if let Some(warning) = end.job.masking_warning() {
-        output.say(format!("quorla: warning: {warning}"));
+    if !masked && end.job.state == JobState::Succeeded {
+        end.job.check_unmasked("--masked").map_err(Error::from)?;
     }
+    output.raw(end.output.bytes.as_bytes())?;
     if end.job.state != JobState::Succeeded {
         let why = explain_end(&end.job).unwrap_or_else(|| end.job.state.to_string());
         output.say(format!("quorla: step {step}: {why}; see quorla job logs {}", end.job.id));

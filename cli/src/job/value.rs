@@ -31,6 +31,10 @@ pub(super) async fn run(
     if part == ValuePart::Result && shown.value.is_none() && shown.file.is_none() {
         return Err(no_result(&shown));
     }
+    if part == ValuePart::Result && !shown.is_json {
+        let logs = format!("`quorla job logs {}`", shown.job.short());
+        connected.client.info(shown.job).await?.check_unmasked(&logs).map_err(Error::from)?;
+    }
     if output.is_structured() {
         return printed(
             output,

@@ -31,7 +31,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla queue set model --rate 5/
     With --breaker 5/30s, the queue starts nothing for 30s after 5 failed attempts in a row, and then tries one job. \
     A success, or `quorla queue resume`, lets all start again.\n\n\
     --retention also applies to jobs that have ended already: a shorter one deletes them. The retention of a \
-    definition takes precedence, and the limits on count and size in cluster.toml still apply.";
+    definition takes precedence. No limit removes such jobs early; when they take the team's share of a limit, \
+    new ones are refused.";
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = true)]

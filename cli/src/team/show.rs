@@ -31,6 +31,7 @@ pub(super) fn one(team: &TeamView) -> Document {
     table.pair("running", team.running);
     table.pair("waiting", team.waiting);
     TeamQuota::ALL.into_iter().for_each(|quota| table.pair(&quota.to_string(), team.use_of(quota)));
+    team.retention.iter().for_each(|share| table.pair("retention", share));
     table.pair("nodes", listed(&nodes).as_deref().unwrap_or("all"));
     table.pair("sandboxes", if settings.sandbox { "required" } else { "optional" });
     table.maybe("network", settings.network.as_deref().map(|hosts| Network::Cluster.text(hosts)));

@@ -235,6 +235,11 @@ def save_links(_: None, job: Job) -> dict[str, str]:
 
 
 @worker.function
+def save_model(_: None, job: Job) -> None:
+    job.run(["sh", "-ec", "mkdir out; ln -s /var/cache/model out/model"], save="out")
+
+
+@worker.function
 def given_paths(_: Any, job: Job) -> str:
     return " ".join(file.path for file in job.files().glob("data/*"))
 

@@ -63,5 +63,17 @@ def leaks(_: None, job: quorla.Job) -> str:
     return str(job.state["image"])
 
 
+@worker.function
+def prints_owner(_: None, job: quorla.Job) -> list[str]:
+    """A step prints a secret. That is refused after a success and after a failure, unless it is asked for."""
+    seen = []
+    for code in (0, 1):
+        try:
+            seen.append(str(job.run(["sh", "-c", f"printenv OWNER; exit {code}"], check=False)))
+        except quorla.Refused as refused:
+            seen.append(refused.code)
+    return [*seen, job.run(["printenv", "OWNER"], masked=True)]
+
+
 if __name__ == "__main__":
     worker.run()

@@ -320,6 +320,8 @@ def test_a_save_keeps_the_content_of_links_and_names_what_it_leaves_out(cluster:
     assert cluster.run(functions.save_links, None).result == {"best": "9\n", "out/run/e9": "9\n"}
     assert "not saved: out/far (a link to /usr" in caplog.text
     assert "out/p (" in caplog.text
+    with pytest.raises(quorla.JobNotSucceeded, match="out/model"):
+        _ = cluster.run(functions.save_model, None).result
 
 
 def test_an_unchecked_failure_is_the_result_in_later_attempts_too(cluster: AnyCluster) -> None:

@@ -260,27 +260,32 @@ files = "."
 steps = [
   { name = "a", command = ["sh", "-c", "rm data/bad; echo a > data/x"], save = ["data"] },
   { name = "b", command = ["sh", "-c", "echo b > data/x"], save = ["data"], after = [] },
-  { name = "c", function = "given_paths", files_from = ["a", "b"] },
+  { name = "c", function = "given_paths", files_from = "a", after = ["a"] },
+  { name = "d", function = "given_paths", files_from = ["a", "b"], after = ["a", "b"] },
 ]
 """
 
 
-def test_a_function_does_not_get_what_a_step_has_removed(cluster: DevCluster, tmp_path: Path, caplog: Any) -> None:
+def test_a_function_gets_no_removed_file_and_not_one_of_two_contents(cluster: DevCluster, tmp_path: Path) -> None:
     cluster.quorla("apply", write(tmp_path, {"tidy.toml": TIDY, "data/bad": "1", "data/good": "2"}) / "tidy.toml")
     run = cluster.quorla("definition", "run", "tidy", "-o", "id").strip()
-    cluster.quorla("job", "wait", run)
+    assert cluster.client.wait(run)["state"] == "failed"
     assert json.loads(cluster.quorla("job", "info", f"{run}/c", "-o", "json"))["result"] == '"data/good data/x"'
-    assert 'the steps a and b have saved different files, such as "data/x"' in caplog.text
+    assert 'the steps a and b have saved different files, such as "data/x"' in cluster.quorla("job", "info", f"{run}/d")
 
 
-def test_the_files_of_an_array_with_failed_tasks_come_with_a_warning(cluster: DevCluster, caplog: Any) -> None:
+def test_the_files_of_an_array_with_failed_tasks_must_be_asked_for(cluster: DevCluster) -> None:
     command = ("sh", "-c", "touch f; test {} = 1")
     array = cluster.quorla("array", "submit", "--tasks", "1-2", "--save", "f", "-o", "id", "--", *command).strip()
     cluster.client.wait(array)
-    cluster.client.get_files(f"job:{array}")
-    assert "1 of 2 tasks have succeeded" in caplog.text
-    answer = cluster.client.transport.ask("GET", f"/v1/files/job:{array}/content", within=PATIENCE)
-    assert "only 1 of 2 tasks" in answer.headers["quorla-warning"]
+    with pytest.raises(quorla.Refused, match="only 1 of 2 tasks"):
+        cluster.client.get_files(f"job:{array}")
+    assert [file.path for file in cluster.client.get_files(f"job:{array}", partial=True).glob()] == ["f"]
+    for part in ("content", "entries"):
+        path, ask = f"/v1/files/job:{array}/{part}", cluster.client.transport.ask
+        with pytest.raises(quorla.Refused, match="only 1 of 2 tasks"):
+            ask("GET", path, within=PATIENCE)
+        ask("GET", f"{path}?partial=true", within=PATIENCE)
 
 
 def test_names_that_differ_in_case_both_arrive_or_are_refused(cluster: DevCluster, tmp_path: Path) -> None:

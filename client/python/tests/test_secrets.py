@@ -29,7 +29,7 @@ def leak(how, job):
         raise RuntimeError(f"a {value} b")
     if how == "step":
         job.run(["/bin/echo", value])
-    job.state = [value]
+    job.state = [value] if how == "keep" else ["harmless"]
     return f"a {value} b" if how == "return" else None
 
 worker.run()
@@ -41,14 +41,15 @@ def test_a_worker_sends_its_secret_nowhere() -> None:
         client = quorla.Client(cluster.url, cluster.token)
         client.set_secret("db", VALUE)
         client.submit([sys.executable, "-c", WORKER], secrets={"S": "db"})
-        assert client.call("leak", "return", key="k", timeout=PATIENCE) == "a *** b"
+        assert client.call("leak", "nothing", key="k", timeout=PATIENCE) is None
         # The worker keeps the value that it got.
         client.set_secret("db", "another")
-        for how in ["write", "print", "raise", "step"]:
+        for how in ["write", "print", "raise", "step", "return", "keep"]:
             job = client.submit(quorla.call("leak", how, key="k"))
             shown = json.dumps(client.wait(job, PATIENCE))
             output = b"".join(piece.data for piece in client.follow(job) if isinstance(piece, quorla.Output)).decode()
-            assert ("contains the value of a secret" if how == "step" else "a *** b") in output, how
+            is_refused = how in ("step", "return", "keep")
+            assert "contains the value of a secret" in output + shown if is_refused else "a *** b" in output, how
             assert VALUE[:8] not in output + shown, how
             assert VALUE[9:] not in output + shown, how
-        assert json.loads(cluster.quorla("agent", "state", "leak/k")) == ["***"]
+        assert json.loads(cluster.quorla("agent", "state", "leak/k")) == ["harmless"]

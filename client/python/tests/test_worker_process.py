@@ -84,12 +84,15 @@ def test_a_pool_of_processes_can_be_terminated(cluster: Cluster, client: quorla.
         assert client.call("pooled", timeout=PATIENCE) == "timed out"
 
 
-def test_masking_is_not_silent(client: quorla.Client, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_result_with_a_secret_fails_its_call(
+    client: quorla.Client, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
     client.set_secret("owner", "acme")
     assert "the secret owner is short" in caplog.text
     worker = as_job(client, tmp_path, secrets={"OWNER": "owner"})
-    assert client.call("leaks", key="k", timeout=PATIENCE) == "registry/***/app"
-    assert "the result and the state of leaks" in caplog.text
+    with pytest.raises(quorla.JobNotSucceeded, match="the result contains the value of a secret"):
+        client.call("leaks", key="k", timeout=PATIENCE)
+    assert client.call("prints_owner", timeout=PATIENCE) == ["invalid_request", "invalid_request", "***\n"]
     client.remove_secret("owner")
     assert "is still used by" in caplog.text
     client.cancel(worker)

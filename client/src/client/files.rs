@@ -31,16 +31,20 @@ impl Client {
     /// Looks up a set by its digest or name, or the files that a job has saved.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `not_found`.
+    /// [`Error::Refused`] with `not_found`; with `invalid_request` if the job, or a task of the array, has not succeeded.
     pub async fn file_set(&self, set: FilesRef) -> Result<FileSet, Error> {
-        let found = files_for!(self, FilesRequest::Info(set.clone()), FilesReply::Info)?;
-        if let Some(shortfall) = found.shortfall {
-            tracing::warn!(%set, "{shortfall}");
-        }
-        Ok(found)
+        Ok(self.partial_file_set(set).await?.whole("Client::partial_file_set")?)
     }
 
-    /// A page of the files in a set. [`Client::file_list`] returns all of them.
+    /// As [`Client::file_set`], but also returns a part of a job's files. Its `shortfall` says what is missing.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with `not_found`.
+    pub async fn partial_file_set(&self, set: FilesRef) -> Result<FileSet, Error> {
+        files_for!(self, FilesRequest::Info(set), FilesReply::Info)
+    }
+
+    /// A page of the files in a set. [`Client::file_list`] returns all of them. For a job, see the `shortfall` of its set.
     ///
     /// # Errors
     /// [`Error::Refused`] with `not_found`.

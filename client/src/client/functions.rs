@@ -95,9 +95,6 @@ pub(crate) fn calling(
 
 /// Decodes the result of a function's job, or returns its failure.
 fn result<O: DeserializeOwned>(function: String, job: JobView) -> Result<O, Error> {
-    if let Some(warning) = job.masking_warning() {
-        tracing::warn!(job = %job.id, "{warning}");
-    }
     if job.state != JobState::Succeeded {
         return Err(Error::call_failed(function, job));
     }

@@ -28,9 +28,9 @@ impl Steps {
         patiently(attached).await
     }
 
-    /// Downloads a large result or long output, and warns of masking and of faults in its files.
+    /// Downloads a large result or long output, and warns of faults in its files.
     pub(super) async fn with_result(&self, mut end: StepEnd) -> Result<StepEnd, Error> {
-        for warning in end.job.masking_warning().iter().chain(end.job.files_warnings()) {
+        for warning in end.job.files_warnings() {
             tracing::warn!(job = %end.job.id, "{warning}");
         }
         if let Some(set) = end.job.saved.as_ref().and_then(|saved| saved.large_result) {

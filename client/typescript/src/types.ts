@@ -1507,6 +1507,8 @@ export type JobFiles = {
   set: FilesRef;
   /** The subdirectory that it is put into. Default: the job's directory itself. */
   under?: string | null;
+  /** Whether `job:ID` may be a job that has not succeeded, or an array of which only some tasks have. */
+  partial?: boolean;
 };
 
 /** A job with its events, oldest first. */

@@ -346,9 +346,26 @@ test("a client sets, lists and removes budgets, and reads costs", async () => {
 inBoth("a save keeps the content of links, and names what it leaves out", async (cluster) => {
   assert.deepEqual(await resultOf(cluster.run(functions.saveLinks, null)), ["best 9\n", "out/run/e9 9\n"]);
   assert.match(warnings.join(), /not saved: out\/far \(a link to \/usr.*out\/p \(/);
+  await assert.rejects(resultOf(cluster.run(functions.saveModel, null)), /out\/model/);
 });
 
-test("a function does not get what an earlier step has removed", { timeout: 180_000 }, async (t) => {
+test("the output of a step that masking has changed must be asked for", async () => {
+  await real.client.setSecret("database", "postgresql");
+  await assert.rejects(resultOf(real.run(functions.printsSecret, false)), /was replaced with \*\*\*/);
+  assert.equal(await resultOf(real.run(functions.printsSecret, true)), "***\n");
+});
+
+test("the files of a job that has failed must be asked for", async () => {
+  const { client } = real;
+  const job = (
+    await real.quorla("job", "submit", "-o", "id", "--save", "f", "--", "sh", "-c", "touch f; false")
+  ).trim();
+  await client.wait(job);
+  await assert.rejects(client.getFiles(`job:${job}`), { code: "invalid_request" });
+  assert.equal((await (await client.getFiles(`job:${job}`, { partial: true })).glob("*")).length, 1);
+});
+
+test("a function gets no removed file, and not one of two contents", { timeout: 180_000 }, async (t) => {
   const project = await mkdtemp(join(tmpdir(), "quorla-test-"));
   t.after(() => rm(project, { recursive: true }));
   const definition = `name = "tidy"
@@ -356,7 +373,8 @@ files = "."
 steps = [
   { name = "a", command = ["sh", "-c", "rm data/bad; echo a > data/x"], save = ["data"] },
   { name = "b", command = ["sh", "-c", "echo b > data/x"], save = ["data"], after = [] },
-  { name = "c", function = "given_paths", files_from = ["a", "b"] },
+  { name = "c", function = "given_paths", files_from = "a", after = ["a"] },
+  { name = "d", function = "given_paths", files_from = ["a", "b"], after = ["a", "b"] },
 ]
 `;
   await mkdir(join(project, "data"));
@@ -364,10 +382,10 @@ steps = [
     await writeFile(join(project, path), text);
   await real.quorla("apply", join(project, "tidy.toml"));
   const run = (await real.quorla("definition", "run", "tidy", "-o", "id")).trim();
-  await real.quorla("job", "wait", run);
+  assert.equal((await real.client.wait(run)).state, "failed");
   const { result } = JSON.parse(await real.quorla("job", "info", `${run}/c`, "-o", "json"));
   assert.deepEqual(JSON.parse(result), ["data/good", "data/x"]);
-  assert.match(warnings.join(), /the steps a and b have saved different files, such as "data\/x"/);
+  assert.match(await real.quorla("job", "info", `${run}/d`), /the steps a and b have saved different files/);
 });
 
 inBoth("an unchecked failure is the result in later attempts too", async (cluster) => {

@@ -174,6 +174,14 @@ export const saveLinks = worker.function("save_links", async (_: null, job) => {
   return Promise.all((await files.glob("**")).map(async (file) => `${file.path} ${await file.text()}`));
 });
 
+export const saveModel = worker.function("save_model", async (_: null, job) => {
+  await job.run(["sh", "-ec", "mkdir out; ln -s /var/cache/model out/model"], { save: "out" });
+});
+
+export const printsSecret = worker.function("prints_secret", async (masked: boolean, job) => {
+  return (await job.run(["printenv", "S"], { secrets: { S: "database" }, masked })).output;
+});
+
 export const givenPaths = worker.function("given_paths", async (_: unknown, job) =>
   (await (await job.files()).glob("data/*")).map((file) => file.path),
 );

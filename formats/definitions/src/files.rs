@@ -59,9 +59,13 @@ pub(crate) fn read(item: &Entry<'_>) -> Result<Value, Mistake> {
 
 /// The opposite of [`read`].
 pub(crate) fn write(item: &Value) -> Value {
-    match (item["set"].as_str(), &item["under"]) {
-        (Some(set), Value::Null) => format!("{SET}{set}").into(),
-        _ => item.clone(),
+    let mut item = item.clone();
+    if let Some(fields) = item.as_object_mut() {
+        fields.retain(|name, value| name != "partial" || *value == true);
+    }
+    match (item["set"].as_str(), &item["under"], &item["partial"]) {
+        (Some(set), Value::Null, Value::Null) => format!("{SET}{set}").into(),
+        _ => item,
     }
 }
 

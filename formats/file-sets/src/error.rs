@@ -44,6 +44,14 @@ pub enum Error {
     /// Two entries have the same path and differ, or one is beneath the other.
     #[error("there are two different things at the path \"{0}\"")]
     Conflict(String),
+    /// A job takes the files of two steps, which have done different things to the same paths.
+    #[error("{what}: {paths}; save them under other names, or give the later step `files_from` the earlier one")]
+    StepsDisagree {
+        /// The steps, and what they have done.
+        what: String,
+        /// Some of the paths.
+        paths: String,
+    },
     /// Two paths of a set are the same one in the directory that it is written to.
     #[error("\"{0}\" and \"{1}\" differ only in case or in Unicode form, and are the same name on this disk")]
     SameName(String, String),

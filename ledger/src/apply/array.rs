@@ -4,6 +4,7 @@ use crate::{
     apply::{
         Outcome,
         job::check_kind,
+        promise::NewWork,
         request::{self, DedupResult, OwnRequest},
         retry::Repetition,
         transaction::Transaction,
@@ -26,6 +27,7 @@ use crate::{
     },
     tables,
     units::{Bytes, Millis},
+    version::KEEPS_RETRIED_ARRAYS,
 };
 
 /// The parameters of a new array.
@@ -173,7 +175,13 @@ impl<R: Records> Transaction<'_, R> {
         self.check_room_of_team(request.team, added, spec.is_step_of_run())?;
         self.check_quota(request.principal, added, spec.is_step_of_run())?;
         self.hot().admit_array(request.team, new.tasks)?;
-        self.keep_named_jobs(id, request.team, spec.named_jobs());
+        if !spec.is_step_of_run() {
+            self.check_promise(NewWork { is_array: true, ..NewWork::job(request.team, spec) })?;
+        }
+        // R164: the files of a retry include those of the tasks that it does not repeat.
+        let may_save = !spec.program.options.save.is_empty() || spec.demand.calls_function();
+        let repeated = new.retry_of.filter(|_| may_save && !self.replays_before(KEEPS_RETRIED_ARRAYS));
+        self.keep_named_jobs(id, request.team, spec.named_jobs().chain(repeated));
         self.meta().live_bytes.0 += size.0;
         self.meta().order += 1;
         let order = self.meta().order;

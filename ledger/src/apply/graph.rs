@@ -4,6 +4,7 @@ use crate::{
     apply::{
         Outcome,
         job::{AssignTiming, NewJob},
+        promise::NewWork,
         request::{self, DedupResult},
         transaction::Transaction,
         unique::check_not_unique,
@@ -35,6 +36,7 @@ impl<R: Records> Transaction<'_, R> {
             self.give_defaults(&mut job.spec);
             self.pin_files(&mut job.spec);
             self.follow_team_rules(&mut job.spec)?;
+            self.check_promise(NewWork::job(request.team, &job.spec))?;
         }
         jobs.iter().try_for_each(|job| self.check_after(&job.spec))?;
         if self.hot().dependents.len() + jobs.iter().map(GraphSpec::edges).sum::<usize>() > DEPENDENCIES_MAX {

@@ -12,6 +12,7 @@ use crate::{
     defect::Defect,
     history::{ArchiveHead, ArchiveWriter, End, HistoryCommand, PlannedBatch, WRITERS_MAX},
     ledger::Records,
+    promise::{Promises, RETAINERS_MAX, SHARES_MAX},
     reply::{Refusal, Reply},
     spec::check::{self as spec_check, SpecFault},
     tables::{self, ARCHIVE_BATCH, ARCHIVE_HEAD, Key},
@@ -26,6 +27,7 @@ impl<R: Records> Transaction<'_, R> {
             (HistoryCommand::RetainQueue { request, queue, retention }, _) => {
                 return self.retain_queue(&request, &queue, retention);
             }
+            (HistoryCommand::NotePromises(promises), _) => return Ok(self.note_promises(promises)),
             (HistoryCommand::Switch { is_on }, Some(head)) => ArchiveHead { is_on, ..head },
             (HistoryCommand::Switch { is_on: true }, None) => {
                 self.meta().unarchived = Some(0);
@@ -130,6 +132,9 @@ pub(crate) fn check(command: &HistoryCommand) -> Result<(), Refusal> {
             return checked.map_err(|error| Refusal::SpecIsInvalid(SpecFault::Invalid(error.message)));
         }
         HistoryCommand::Switch { .. } => true,
+        HistoryCommand::NotePromises(Promises { shares, .. }) => {
+            shares.len() <= SHARES_MAX && shares.iter().all(|(_, share)| share.retainers.len() <= RETAINERS_MAX)
+        }
         HistoryCommand::Backfill { jobs, .. } => jobs.len() <= ARCHIVE_BATCH_JOBS_MAX,
         HistoryCommand::Plan { jobs, .. } => are_ordered(jobs),
         HistoryCommand::Commit { node, missing, .. } => node.len() <= NAME_BYTES_MAX && are_ordered(missing),

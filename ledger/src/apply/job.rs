@@ -7,6 +7,7 @@ use quorla_api::JobWorkspace;
 use crate::{
     apply::{
         Outcome,
+        promise::NewWork,
         request::{self, DedupResult},
         transaction::Transaction,
     },
@@ -168,6 +169,9 @@ impl<R: Records> Transaction<'_, R> {
         let shared_bytes = spec.shared_input.as_ref().map_or(0, |shared| u64::from(shared.bytes));
         let size = Bytes(Bytes::of(&bytes).0 + shared_bytes);
         self.check_room(job, &spec, size, is_step)?;
+        if !is_step && !extras.as_deref().is_some_and(JobExtras::is_automatic) {
+            self.check_promise(NewWork::job(request.team, &spec))?;
+        }
         self.check_room_of_team(request.team, LiveUsage { jobs: 1, bytes: size.0 }, is_step)?;
         let is_counted = self.check_quota(submitter, LiveUsage { jobs: 1, bytes: size.0 }, is_step)?;
         // Only after the checks, which callers may have made with the same size.

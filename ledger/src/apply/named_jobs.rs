@@ -17,8 +17,11 @@ use crate::{
     step::StepList,
     tables,
     units::Bytes,
-    version::KEEPS_NAMED_JOBS,
+    version::{KEEPS_NAMED_JOBS, KEEPS_RETRIED_ARRAYS},
 };
+
+/// How many retries of an array are followed back to keep the files of their tasks.
+const EARLIER_ARRAYS_MAX: usize = 32;
 
 impl JobSpec {
     /// The jobs whose saved files it gets.
@@ -35,7 +38,7 @@ impl<R: Records> Transaction<'_, R> {
             return;
         }
         let named = named.filter(|job| !self.is_foreign(team, *job));
-        let named = named.map(JobId::whole);
+        let named = named.flat_map(|job| self.earlier_arrays(job).chain([job.whole()]));
         let mut jobs: BTreeSet<JobId> = named.flat_map(|job| [job, self.removed_with(job)]).collect();
         if jobs.is_empty() {
             return;
@@ -93,6 +96,13 @@ impl<R: Records> Transaction<'_, R> {
     fn note_overdue(&mut self, record: OverdueRecord) {
         self.put_uncounted(tables::overdue_job(record.job), record);
         self.hot_mut().named_jobs.put_overdue(record);
+    }
+
+    /// R164: the arrays that this one repeats, and that have the files of its other tasks.
+    fn earlier_arrays(&self, job: JobId) -> impl Iterator<Item = JobId> {
+        let earlier = move |array: &JobId| self.stored_array(*array)?.record.retry_of;
+        let array = (job.is_array() && !self.replays_before(KEEPS_RETRIED_ARRAYS)).then_some(job);
+        successors(array, earlier).skip(1).take(EARLIER_ARRAYS_MAX)
     }
 
     /// The job itself, or for a step the job at the top of its tree (R34).

@@ -10,6 +10,7 @@ use crate::{
         Outcome,
         definition::DONE,
         job::{AssignTiming, NewJob},
+        promise::NewWork,
         request::Digest,
         retry::Repetition,
         transaction::Transaction,
@@ -28,7 +29,7 @@ use crate::{
     step::{EarlierSteps, Flow},
     tables,
     units::Bytes,
-    version::{EFFECTS_UNDONE, ORIGIN_DETAILS, RESULTS_CHECKED},
+    version::{EFFECTS_UNDONE, MASKED_RESULTS_REFUSED, ORIGIN_DETAILS, RESULTS_CHECKED},
 };
 
 /// Why a step was cancelled, for its history.
@@ -57,6 +58,10 @@ impl<R: Records> Transaction<'_, R> {
             self.pin_files(&mut step.spec);
         }
         self.check_plan_for_team(&plan)?;
+        for step in &plan {
+            let of_run = NewWork::job(request.team, &spec);
+            self.check_promise(NewWork { spec: &step.spec, is_array: step.tasks.is_some(), ..of_run })?;
+        }
         let input_sets = self.name_sets_in_input(&mut spec);
         self.check_plan_fits_quota(submitter, &plan)?;
         // A retry continues or reuses the jobs of earlier steps.
@@ -300,8 +305,10 @@ impl<R: Records> Transaction<'_, R> {
         let saved = record.as_ref().and_then(|record| record.attempts.last()?.saved());
         let holds = condition.holds(&result.bytes);
         let is_cut = result.dropped.0 > 0 || saved.is_some_and(|saved| saved.large_result.is_some());
+        let is_masked = record.as_ref().is_some_and(JobRecord::has_masked_result);
         match (&condition.field, &condition.test) {
             _ if self.replays_before(RESULTS_CHECKED) => Ok(holds),
+            _ if is_masked && !self.replays_before(MASKED_RESULTS_REFUSED) => Err(Flaw::IsMasked),
             // If the tail of a result contains the text, so does the whole result.
             (None, ResultTest::Contains(_)) if holds => Ok(true),
             _ if is_cut => Err(Flaw::IsCut),

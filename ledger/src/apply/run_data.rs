@@ -12,10 +12,10 @@ use crate::{
     ledger::Records,
     outcome::Tails,
     record::{AttemptRecord, Course, JobRecord, JobState, Stored},
-    run::{Flaw, Hindrance, Part, PlannedStep, RunProgress, StepFault, StepOutput},
+    run::{Flaw, Hindrance, Part, PlannedStep, RunProgress, Skip, StepFault, StepOutput},
     tables,
     units::Bytes,
-    version::FILES_ACCOUNTED,
+    version::{FILES_ACCOUNTED, MASKED_RESULTS_REFUSED},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -75,7 +75,14 @@ impl<R: Records> Transaction<'_, R> {
         position: usize,
         run: &RunProgress,
     ) -> Result<PlannedStep, Hindrance> {
-        let mut step = PlannedStep::filled(plan, position, run)?;
+        let masked =
+            PlannedStep::masked_source(plan, position).filter(|_| !self.replays_before(MASKED_RESULTS_REFUSED));
+        let mut step = match (PlannedStep::filled(plan, position, run), masked) {
+            // R166: a step that lacks the data of another source is skipped, as it would be anyway.
+            (Err(Hindrance::Skip(Skip::NoData)), _) => return Err(Hindrance::Skip(Skip::NoData)),
+            (_, Some(source)) => return Err(Hindrance::Fault(StepFault { source, flaw: Flaw::IsMasked })),
+            (filled, None) => filled?,
+        };
         if self.replays_before(FILES_ACCOUNTED) {
             step.spec.program.options.files_from.clear();
         }

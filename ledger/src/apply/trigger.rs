@@ -32,7 +32,7 @@ use crate::{
     service::ServiceRefusal,
     spec::{JobSpec, check::SpecFault},
     tables,
-    team::unless_default,
+    team::{TeamRefusal, unless_default},
     units::Millis,
     version::{HOOK_OPTIONS, KEPT_EVENTS, ORIGIN_DETAILS, READERS_LEFT_OUT},
 };
@@ -203,7 +203,7 @@ impl<R: Records> Transaction<'_, R> {
             match self.start_traced(run, *seed, request.trace) {
                 Ok(job_id) => published.runs.push(EventRun { definition: reader.name, job_id }),
                 // The quota of one reader's owner must not keep the event from the others.
-                Err(Refusal::Token(_)) => {
+                Err(Refusal::Token(_) | Refusal::Team(TeamRefusal::RetentionShareIsUsed(_))) => {
                     published.over_quota.extend((!self.replays_before(READERS_LEFT_OUT)).then(|| reader.name.clone()));
                     self.note_dropped(reader, SkipReason::QuotaIsUsed);
                 }

@@ -16,16 +16,18 @@ use crate::{
     cache::{CacheCommand, CacheEntry, CacheKey, EXPIRED_ENTRIES_MAX},
     command::Command,
     definition::VersionRecord,
+    history::End,
     ids::{Fence, JobId, Principal, TeamId},
     ledger::{Records, Tables},
     limits::EXPIRED_JOBS_MAX,
     named_jobs::NamedJobsRecord,
+    promise::{Promise, Promises, Retainer},
     record::{AttemptRecord, JobRecord, MetaRecord},
     run::PlannedStep,
     spec::JobSpec,
     tables::{self, META, Table},
     units::{Bytes, Millis},
-    version::FILES,
+    version::{FILES, RETENTION_PROMISED},
 };
 
 /// The end time used for a job that has not ended.
@@ -36,6 +38,12 @@ const NEVER: Millis = Millis(u64::MAX);
 pub struct Needs {
     /// The index of the view.
     seen: u64,
+    /// Its time.
+    now: Millis,
+    /// `None` while the ledger uses a version in which a retention is no promise.
+    promises: Option<Promises>,
+    /// The sets of ended jobs with a promise, for each team (R167).
+    promised: BTreeMap<(TeamId, FilesDigest), Retainer>,
     head: FilesHead,
     sets: Vec<SetRecord>,
     /// For each set that is named: when the last job ended that names it.
@@ -73,7 +81,7 @@ pub enum Payer {
 /// The sets that count for a limit, by what keeps them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// Names, definitions and jobs that have not ended.
+    /// Names, definitions, jobs that have not ended, and jobs with a promise.
     pub in_use: Bytes,
     /// Only ended jobs and cached results.
     pub of_ended_jobs: Bytes,
@@ -86,8 +94,9 @@ pub struct Usage {
 impl Needs {
     /// Reads all records that can name sets. It takes time in proportion to the size of the ledger.
     pub fn scan(tables: &impl Tables) -> Self {
-        let seen = read::<MetaRecord>(tables, &META).map_or(0, |meta| meta.index);
-        let mut needs = Self { seen, head: FilesHead::read(tables), ..Self::default() };
+        let MetaRecord { index: seen, clock: now, command_version, .. } = read(tables, &META).unwrap_or_default();
+        let promises = (command_version >= RETENTION_PROMISED).then(|| Promises::read(tables));
+        let mut needs = Self { seen, now, promises, head: FilesHead::read(tables), ..Self::default() };
         visit(tables, Table::FileSets, false, |_, set| needs.sets.push(set));
         if needs.sets.is_empty() {
             return needs;
@@ -200,7 +209,12 @@ impl Needs {
         Some(Surplus { jobs: jobs.collect(), cached: cached.collect() })
     }
 
-    /// What is left if all ended jobs are removed.
+    /// R167: the sets that ended jobs with a promise keep, each with its team, its queue or definition, and its size.
+    pub fn promised(&self) -> impl Iterator<Item = (TeamId, &Retainer, Bytes)> {
+        self.promised.iter().filter_map(|((team, set), retainer)| Some((*team, retainer, self.set(*set)?.size.stored)))
+    }
+
+    /// What is left if all ended jobs without a promise are removed.
     #[must_use]
     pub fn least(&self, offered_before: Millis) -> SetCount {
         self.removable(offered_before).fold(self.head.files, |left, (_, bytes)| left.without(bytes))
@@ -245,7 +259,14 @@ impl Needs {
             return;
         }
         let ended = job.filter(|job| !self.named_jobs.contains(job)).and_then(|job| removed_with(records, job));
-        let ended = ended.filter(|(_, top)| !self.named_jobs.contains(top));
+        let mut ended = ended.filter(|(_, top)| !self.named_jobs.contains(top));
+        // R167
+        if let (Some(promises), Some((at, job))) = (&self.promises, ended)
+            && let Some(promise) = Promise::at(records, End { at, job }, self.now)
+        {
+            self.promised.extend(sets.iter().map(|set| ((promise.team, *set), promise.retainer.clone())));
+            ended = ended.filter(|_| !promises.spares(&promise));
+        }
         self.ended.extend(ended);
         sets.into_iter().for_each(|set| self.note(set, ended.map_or(NEVER, |(end, _)| end)));
     }

@@ -68,6 +68,7 @@ impl Ledger {
         ledger.hot.release_all_dependents();
         visit(tables, Table::NamedJobs, |record| ledger.hot.named_jobs.put(record))?;
         visit(tables, Table::OverdueJobs, |record| ledger.hot.named_jobs.put_overdue(record))?;
+        visit(tables, Table::Promises, |promises| ledger.hot.promises = promises)?;
         visit(tables, Table::Uploads, |record: UploadRecord| ledger.hot.arrays.put_upload(record))?;
         let definitions = &mut ledger.hot.definitions;
         visit(tables, Table::Definitions, |record| definitions.put(&record))?;

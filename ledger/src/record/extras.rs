@@ -91,6 +91,11 @@ impl JobExtras {
         self.run.is_none() && self.question.is_none() && !self.is_of_update()
     }
 
+    /// Whether the job belongs to a service or continues another job, so that no submit has asked for it.
+    pub(crate) fn is_automatic(&self) -> bool {
+        self.service.is_some() || self.flow.as_ref().is_some_and(|flow| flow.continues.is_some())
+    }
+
     fn is_of_update(&self) -> bool {
         matches!(self.service, Some(ServicePart::Update(_) | ServicePart::Question(_)))
     }

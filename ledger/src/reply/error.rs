@@ -541,6 +541,11 @@ impl TeamRefusal {
                 ),
             )
             .hint("Remove some, or wait until some have ended."),
+            Self::RetentionShareIsUsed(share) => error(
+                ErrorCode::QuotaExceeded,
+                &format!("it would have a retention, and the team's retentions keep {share}"),
+            )
+            .hint(format!("To make room, {}.", share.remedy())),
             Self::UserIsFixed => {
                 invalid("jobs of a team run as the team's user, and can't name another one").hint("Leave out --run-as.")
             }

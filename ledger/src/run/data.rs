@@ -121,6 +121,13 @@ impl PlannedStep {
         Ok(Self { sources: Some(sources), ..step })
     }
 
+    /// The step whose result the one at this position takes, if masking has changed that result.
+    pub(crate) fn masked_source(plan: &[Self], position: usize) -> Option<u32> {
+        let sources = plan[position].sources.as_ref()?;
+        let is_masked = |source: &u32| plan[place(*source)].output.as_ref().is_some_and(|output| output.is_masked);
+        sources.tasks.into_iter().chain(sources.input).find(is_masked)
+    }
+
     fn parts(&self) -> Result<&[Part], Flaw> {
         match &self.output {
             Some(output) if output.is_lost => Err(Flaw::IsTooLarge),
@@ -188,7 +195,7 @@ impl PlannedStep {
             Some(_) => FilesRef::Joined(sets.into_iter().collect()),
         };
         let layer = u32::try_from(spec.program.options.files.len()).expect("a job has few sets");
-        spec.program.options.files.push(JobFiles { set, under: None });
+        spec.program.options.files.push(JobFiles::from(set));
         spec.need_files();
         let removed: BTreeSet<FilesDigest> = self.parts()?.iter().filter_map(|part| part.saved.removed).collect();
         Ok(Some(FilesFrom { step: self.name.clone(), layer, removed: Vec::from_iter(removed), builds_on: Vec::new() }))

@@ -23,6 +23,7 @@ mod named_jobs;
 mod networks;
 mod orders;
 mod pools;
+mod promises;
 mod records;
 mod replies;
 mod secrets;

@@ -46,6 +46,7 @@ mod pauses;
 mod placement;
 mod pools;
 mod principals;
+mod promises;
 mod properties;
 mod questions;
 mod queue_limits;

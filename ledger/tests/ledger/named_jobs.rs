@@ -1,7 +1,7 @@
 //! A live job keeps the ended jobs that it names (R101).
 
 use quorla_ledger::{
-    command::Command,
+    command::{Command, Request},
     files::{FilesDigest, FilesRef, FilesRefusal, Needs, Owner, Saved, SetCount},
     ids::{JobId, TeamId},
     outcome::Exit,
@@ -9,7 +9,7 @@ use quorla_ledger::{
     spec::JobSpec,
     tables::Table,
     units::{Bytes, Millis},
-    version::KEEPS_NAMED_JOBS,
+    version::{KEEPS_NAMED_JOBS, KEEPS_RETRIED_ARRAYS},
 };
 
 use crate::{
@@ -77,6 +77,26 @@ fn a_task_keeps_its_array_and_an_array_that_is_being_removed_is_refused() {
     world.go_on(0);
     world.run(Command::ExpireArray { array });
     assert_eq!(world.refused_job(reading(array)), FilesRefusal::IsUnknown(FilesRef::SavedBy(array)).into());
+    assert!(world.expires(array));
+}
+
+#[test]
+fn the_retry_of_an_array_and_a_job_that_gets_its_files_keep_the_array_that_it_repeats() {
+    let mut world = current();
+    world.use_version(KEEPS_RETRIED_ARRAYS);
+    let array = world.submit_array(spec(|spec| spec.program.options.save = vec!["out".into()]), 2);
+    world.run_out(array, &[1]);
+    let request = world.request();
+    let request = Request { id: JobId::array_from_parts(world.now, 7 << 40), ..request };
+    let retry = request.id;
+    assert_eq!(world.run(Command::Retry { request, job: array, seed: 0 }), Reply::Submitted { job: retry });
+    assert!(!world.expires(array));
+    world.run_out(retry, &[]);
+    let reader = world.submit(reading(retry));
+    world.go_on(0);
+    assert!(!world.expires(array));
+    world.cancel(reader);
+    world.go_on(0);
     assert!(world.expires(array));
 }
 

@@ -1,6 +1,6 @@
 //! Steps that take the results and files of earlier steps, and the parameters of runs.
 
-use quorla_api::{FilesDigest, FilesRef, Saved};
+use quorla_api::{FilesDigest, FilesRef, ResultTest, Saved};
 use quorla_ledger::{
     array,
     command::{Command, DefinitionCommand, EndAttempt, StartOptions},
@@ -10,10 +10,11 @@ use quorla_ledger::{
     outcome::{AttemptEnd, Exit, Tail, Tails},
     record::JobState,
     reply::{Refusal, Reply},
-    run::{Flaw, RunStepState, Skip, Sources, StepFault},
+    run::{Condition, Flaw, RunStepState, Skip, Sources, StepFault},
     spec::JobSpec,
     tables::Table,
     units::{Bytes, Millis},
+    version::MASKED_RESULTS_REFUSED,
 };
 
 use crate::{build::ended, runs::nightly, world::World};
@@ -126,6 +127,34 @@ fn a_result_that_cannot_be_used_whole_fails_the_step_and_a_retry_makes_it_again(
         assert_eq!((step.state, step.fault), (RunStepState::Failed, Some(StepFault { source: 0, flaw })));
         world.retried(run);
         assert_eq!(world.work(&[]), "fetch > map0 > report > clean");
+    }
+}
+
+#[test]
+fn a_result_that_masking_has_changed_fails_the_steps_that_take_or_test_it() {
+    for (version, fault) in [(4, None), (MASKED_RESULTS_REFUSED, Some(StepFault { source: 0, flaw: Flaw::IsMasked }))] {
+        let mut world = nightly(|it| {
+            it.plan[1].tasks.as_mut().unwrap().last = 0;
+            it.plan[1].sources = Some(Box::new(Sources { tasks: Some(0), ..Sources::default() }));
+            it.plan[2].awaited = 1;
+            it.plan[2].condition =
+                Some(Condition { step: "fetch".into(), field: None, test: ResultTest::Contains(".sql".into()) });
+            it.plan[3].sources = Some(Box::new(Sources { input: Some(0), ..Sources::default() }));
+        });
+        world.use_version(version);
+        let run = world.start();
+        let fetch = world.advance()[0];
+        let mut report = world.report(fetch, Exit::Code(0));
+        report.tails.stdout = printed(b"***.sql\n");
+        report.end.masked.result = true;
+        world.run(Command::EndAttempt(report));
+        world.work(&[]);
+        let faults: Vec<_> = world.job(run).run().unwrap().steps[1..].iter().map(|step| step.fault).collect();
+        assert_eq!((faults, world.job(run).has_succeeded()), (vec![fault; 3], fault.is_none()));
+        if fault.is_some() {
+            world.retried(run);
+            assert!(world.work(&[]).starts_with("fetch"), "a retry needs a new result");
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use quorla_ledger::{
     spec::JobSpec,
     step::{FailedUndo, Requester, StepList, StepOutcome},
     tables::{self, Table},
-    version::EFFECTS_UNDONE,
+    version::{EFFECTS_UNDONE, MASKED_RESULTS_REFUSED},
 };
 
 use crate::{
@@ -261,4 +261,18 @@ fn a_job_knows_the_failed_undos_of_its_steps() {
     world.lead();
     let notes = world.stored::<StepList>(&tables::step_list(job)).notes.unwrap();
     assert_eq!(notes.failed_undos.iter().map(|failed| failed.job).collect::<Vec<_>>(), [undo]);
+}
+
+#[test]
+fn an_undo_does_not_run_with_a_result_that_masking_has_changed() {
+    let mut world = World::that_undoes(9);
+    world.use_version(MASKED_RESULTS_REFUSED);
+    let job = world.running(plain());
+    let book = world.book(job, plain());
+    let mut report = world.report(book, Exit::Code(0));
+    report.end.masked.result = true;
+    world.run(Command::EndAttempt(report));
+    world.end(job, Exit::Code(1));
+    assert_eq!(world.lead(), []);
+    assert_eq!(world.failed_undos(), [(world.undo_of(book), false)]);
 }

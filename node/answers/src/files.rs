@@ -216,7 +216,8 @@ impl FileAnswers {
             let message = format!("{attempt}: it must expire within 7 days, and not at once");
             return Err(ErrorBody::new(ErrorCode::LimitExceeded, message));
         }
-        let (team, FileSet { digest, .. }) = self.owned_file_set(scope, &set).await?;
+        let (team, found) = self.owned_file_set(scope, &set).await?;
+        let digest = found.whole("their digest")?.digest;
         let list = self.files.list(digest).await?;
         let asked = path(&asked)?;
         if let Some(asked) = asked.as_ref().filter(|asked| list.resolve(asked).is_none() && !list.is_directory(asked)) {

@@ -145,5 +145,6 @@ fn shown(ledger: &Ledger, reading: &Reading, team: TeamId) -> Option<TeamView> {
         usage: ledger.team_usage(team, reading.records()),
         running: counts.running + counts.stopping,
         waiting: counts.waiting,
+        retention: ledger.promises().of(team).cloned().collect(),
     })
 }

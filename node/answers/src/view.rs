@@ -230,7 +230,7 @@ pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) 
     }
 }
 
-pub(crate) fn masked(attempt: &AttemptRecord) -> Vec<MaskedPart> {
+fn masked(attempt: &AttemptRecord) -> Vec<MaskedPart> {
     let Course::Ended { end, .. } = &attempt.course else { return Vec::new() };
     end.masked
         .result

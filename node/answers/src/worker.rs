@@ -30,7 +30,7 @@ use quorla_client::worker::Failure;
 use quorla_ledger::{
     Ledger, Refusal,
     ids::{Fence, NodeKey, Principal},
-    outcome::{AttemptEnd, Exit, Masked, Progress, Tail, Tails, Usage},
+    outcome::{AttemptEnd, Exit, Progress, Tail, Tails, Usage},
     record::NodeRecord,
     units::{Bytes, Millis},
     version::LAST_PROGRESS,
@@ -175,9 +175,10 @@ impl WorkerAnswers {
         let keeps_progress = || self.ledger.inspect(|ledger| ledger.node_without(LAST_PROGRESS).is_none());
         let ends = ends.into_iter().map(|mut end| {
             end.progress = end.progress.take().filter(|_| keeps_progress());
-            let masked = caller.peer.mask().map_or(Masked::NOTHING, |mask| secret::hide::in_end(mask, &mut end));
+            if let Some(mask) = caller.peer.mask() {
+                secret::hide::in_end(mask, &mut end);
+            }
             let mut ended = ended(end, VALUE_BYTES_MAX);
-            ended.end.masked = masked;
             let written = stream::StreamKey { worker: key, fence: ended.fence };
             ended.end.has_output = self.streams.reported(written, ended.end.exit == Exit::GivenUp);
             ended

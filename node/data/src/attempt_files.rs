@@ -64,8 +64,6 @@ struct DiskAllowance {
 struct Sets {
     layers: Vec<FetchedLayer>,
     input: Option<Fetched>,
-    /// About sets that have only a part of what an earlier job should have made.
-    warnings: Vec<String>,
     /// Set if the job has the option `workspace`.
     workspace: Option<Arc<WorkspaceInUse>>,
 }
@@ -113,7 +111,7 @@ impl Workspaces {
     }
 
     async fn fetch_all(&self, team: TeamId, options: &ProgramOptions, directory: &Workspace) -> Result<Sets, NoFiles> {
-        let mut sets = Sets { layers: Vec::new(), input: None, warnings: Vec::new(), workspace: None };
+        let mut sets = Sets { layers: Vec::new(), input: None, workspace: None };
         if let Some(lasting) = directory.lasting() {
             sets.workspace = Some(Arc::new(WorkspaceInUse::new(self.copies.take(lasting).await)));
         }
@@ -129,9 +127,11 @@ impl Workspaces {
             let mut set = wanted.set.clone();
             if let FilesRef::SavedBy(job) = wanted.set {
                 let saved = patiently(|| self.files.info(team, &wanted.set)).await?;
-                // That job's own warnings are not passed on, or they would follow a whole chain of jobs.
-                let shortfall = saved.shortfall.filter(|shortfall| shortfall.not_succeeded > 0);
-                sets.warnings.extend(shortfall.map(|shortfall| format!("it got the files of {job}: {shortfall}")));
+                // R164
+                if let Some(shortfall) = saved.shortfall.filter(|it| it.not_succeeded > 0 && !wanted.partial) {
+                    let why = format!("it needs --partial to get the files of {job}: {shortfall}");
+                    return Err(NoFiles::Unusable(why));
+                }
                 set = FilesRef::Digest(saved.digest);
             }
             let set = match in_place.filter(|version| set.digest() == Some(*version) && under.is_none()) {
@@ -155,15 +155,13 @@ impl AttemptFiles for Workspaces {
         workspace: Arc<Workspace>,
     ) -> BoxFuture<'a, Result<LaidOut, NoFiles>> {
         Box::pin(async move {
-            let mut sets = self.fetch_all(team, options, &workspace).await?;
-            let mut warnings = std::mem::take(&mut sets.warnings);
+            let sets = self.fetch_all(team, options, &workspace).await?;
             let room = self.room;
             let in_use = sets.workspace.clone();
             let (start, input) = until_dropped(move |dropped| sets.write(&workspace, room, dropped)).await?;
             let given = if options.save.is_empty() { Arc::default() } else { start.with_removed };
             let saver = Box::new(DirectorySaver { files: self.files.clone(), given, workspace: in_use });
-            warnings.extend(start.warnings);
-            Ok(LaidOut { input, warnings, saver, has_times: start.list.has_attributes() })
+            Ok(LaidOut { input, saver, has_times: start.list.has_attributes() })
         })
     }
 

@@ -33,7 +33,9 @@ use quorla_node_network::{
 use quorla_platform::transport::Channel;
 use tokio::sync::watch;
 
-use super::{membership_check::MembershipCheck, network::Network, raise, report::StatusReporter};
+use super::{
+    membership_check::MembershipCheck, network::Network, promises::PromiseCheck, raise, report::StatusReporter,
+};
 
 /// The pause before a failed catch-up read is retried.
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(250);
@@ -114,6 +116,8 @@ impl NodeCore {
         self.run_while_leading(Arc::new(RootRotation { trust: trust.clone(), consensus: consensus.clone() }));
         self.run_while_leading(Arc::new(FileExpiry(attempts.files.clone())));
         self.run_while_leading(Arc::new(BucketSealing(attempts.files.clone())));
+        let files_bytes = attempts.files.settings().files_bytes;
+        self.run_while_leading(Arc::new(PromiseCheck::new(&self.config, files_bytes, consensus.clone())));
         if let Some(schedule) = Schedule::configured(&self.config, &consensus, &attempts.files, &network.readiness) {
             self.run_while_leading(Arc::new(schedule));
         }

@@ -1,12 +1,13 @@
 //! Resolves references to sets. Several sets are joined into a new one, so that all other code deals with one digest.
 
 use std::collections::HashSet;
+use std::iter::successors;
 use std::sync::Arc;
 
 use quorla_api::limits::TASKS_JOINED_MAX;
 use quorla_api::{ErrorBody, ErrorCode, FileSet, FilesCommit, FilesDigest, FilesRef, Saved, Shortfall};
 use quorla_file_sets::{Layer, Links, List, Overlap, Piece, Tree};
-use quorla_ledger::array::{ArrayProgress, ArrayRecord, task_record};
+use quorla_ledger::array::{StoredArray, kept, task_record};
 use quorla_ledger::files::{FilesRefusal, NameRecord, OutputRecord, Owner, SetRecord, decode, team_of_job};
 use quorla_ledger::ids::{Fence, JobId, TeamId};
 use quorla_ledger::record::{JobRecord, JobState};
@@ -215,7 +216,7 @@ fn not_joined(error: quorla_file_sets::Error) -> ErrorBody {
     }
 }
 
-/// The sets that a job, or the tasks of an array, have saved. Never empty. Also says why they may be incomplete.
+/// The sets that a job, or the tasks of an array, have saved. Never empty. Also says why they may be incomplete (R164).
 fn sets_of(view: &View, job: JobId) -> Result<(Vec<FilesDigest>, Option<Shortfall>)> {
     let read = |key: &[u8]| view.read(key);
     let files = |record: &JobRecord| record.saved().into_iter().flat_map(Saved::file_sets).collect::<Vec<_>>();
@@ -224,18 +225,20 @@ fn sets_of(view: &View, job: JobId) -> Result<(Vec<FilesDigest>, Option<Shortfal
     let mut sets = HashSet::new();
     let mut shortfall = Shortfall::default();
     if job.is_array() {
-        let array: ArrayRecord =
-            decode(&read(&tables::array(job)).ok_or_else(|| Refusal::JobIsUnknown.to_error(ATTEMPT))?);
-        let progress = read(&tables::ended_array(job)).or_else(|| read(&tables::live_array(job)));
-        let started = progress.map_or(0, |progress| decode::<ArrayProgress>(&progress).next);
-        if started.saturating_sub(array.first) as usize > TASKS_JOINED_MAX {
+        // A retry has only the tasks that it repeats. The others have succeeded in an earlier array.
+        let earlier = |array: &StoredArray| kept(&read, array.record.retry_of?);
+        let arrays: Vec<StoredArray> = successors(kept(&read, job), earlier).collect();
+        let own = &arrays.first().ok_or_else(|| Refusal::JobIsUnknown.to_error(ATTEMPT))?.record;
+        let started = own.first..arrays.iter().map(|array| array.progress.next).fold(own.first, u32::max);
+        if started.len() > TASKS_JOINED_MAX {
             let message = format!("{ATTEMPT}: the files of at most {TASKS_JOINED_MAX} tasks can be joined");
             return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Ask for those of single tasks."));
         }
-        shortfall.tasks = tasks_of_original(view, &array);
+        shortfall.tasks = own.last - own.first + 1;
         shortfall.not_succeeded = shortfall.tasks;
-        for index in (array.first..started).rev() {
-            let Some(task) = task_record(&read, job.task_at(index)).filter(has_succeeded) else { continue };
+        for index in started.rev() {
+            let of_array = |array: &StoredArray| task_record(&read, array.record.id.task_at(index));
+            let Some(task) = arrays.iter().filter_map(of_array).find(has_succeeded) else { continue };
             sets.extend(files(&task));
             shortfall.not_succeeded = shortfall.not_succeeded.saturating_sub(1);
             if has_warnings(&task) {
@@ -262,13 +265,6 @@ fn sets_of(view: &View, job: JobId) -> Result<(Vec<FilesDigest>, Option<Shortfal
     }
     let falls_short = shortfall.not_succeeded > 0 || shortfall.with_warnings > 0;
     Ok((sets.into_iter().collect(), falls_short.then_some(shortfall)))
-}
-
-/// A retry has only the tasks that it repeats. This counts those of the first array that is still kept.
-fn tasks_of_original(view: &View, array: &ArrayRecord) -> u32 {
-    let earlier = |array: &ArrayRecord| view.read(&tables::array(array.retry_of?)).map(|it| decode::<ArrayRecord>(&it));
-    let kept = std::iter::successors(earlier(array), earlier).map(|array| array.tasks);
-    kept.fold(array.tasks, u32::max)
 }
 
 fn unknown(set: &FilesRef) -> ErrorBody {

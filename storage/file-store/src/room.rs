@@ -1,4 +1,4 @@
-//! Uploads to a full store (R73): removes the oldest ended jobs with files, or says what takes the room.
+//! Uploads to a full store (R73): removes the oldest ended jobs with files but no promise (R167), or says what takes the room.
 //!
 //! Both need a scan of the whole ledger. Its result is kept for a while, so that refused uploads can't keep a node scanning.
 
@@ -21,6 +21,8 @@ use crate::store::Store;
 const USED_PER_SCAN: u32 = 20;
 /// Room is made for this fraction of each limit beyond what is needed, so that the next uploads need no scan.
 const SPARE_DIVISOR: u64 = 20;
+/// Promised files let the store exceed its limit by at most this fraction of it.
+const EXCESS_DIVISOR: u64 = 2;
 /// Between two looks whether a backup still holds the sets.
 const HOLD_PAUSE: Duration = Duration::from_millis(100);
 
@@ -30,10 +32,22 @@ pub(crate) struct Outlook {
     pub(crate) until: Instant,
     /// The number of names at that time. Users remove one to make room, and try again at once.
     names: u32,
-    /// What is left if all ended jobs are removed.
+    /// What is left if all ended jobs without a promise are removed.
     least: SetCount,
+    /// The bytes that jobs with a promise keep.
+    promised: u64,
     /// Computed only for a refusal that shows it.
     usage: Option<BTreeMap<Payer, Usage>>,
+}
+
+impl Outlook {
+    /// The limit of bytes within which a set of this size fits after old jobs are removed. R167: jobs that were accepted within a
+    /// share may take more than that, and this must fail neither their saves nor the uploads of other teams.
+    fn limit_for(&self, bytes: u64, sets_max: u64, configured: u64) -> Option<u64> {
+        let raised = configured.saturating_add(self.promised.min(configured / EXCESS_DIVISOR));
+        let fits = |limit: &u64| self.least.sets <= sets_max && self.least.bytes.0.saturating_add(bytes) <= *limit;
+        [configured, raised].into_iter().find(fits)
+    }
 }
 
 impl Store {
@@ -51,39 +65,48 @@ impl Store {
 
     /// Whether a set of this size fits once the oldest ended jobs are removed.
     pub(crate) async fn can_make_room(&self, bytes: u64) -> Result<bool> {
-        let Some(bytes_max) = self.0.settings.files_bytes.checked_sub(bytes) else { return Ok(false) };
+        let configured = self.0.settings.files_bytes;
+        if bytes > configured {
+            return Ok(false);
+        }
         let mut outlook = self.0.outlook.lock().await;
         let view = self.0.cluster.view(true).await?;
         if fresh(outlook.as_ref(), &view).is_none() {
             *outlook = Some(self.look_ahead(view, false).await.0);
         }
-        Ok(outlook.as_ref().is_some_and(|known| known.least.bytes.0 <= bytes_max))
+        Ok(outlook.as_ref().is_some_and(|known| known.limit_for(bytes, u64::MAX, configured).is_some()))
     }
 
     /// Removes the oldest ended jobs with files, so that a set of this size fits and at most `sets_max` others are left. Returns
-    /// whether that is possible. While a backup holds the sets, it waits (R74).
-    pub(crate) async fn make_room(&self, bytes: u64, sets_max: u64) -> Result<bool> {
-        let Some(bytes_max) = self.0.settings.files_bytes.checked_sub(bytes) else { return Ok(false) };
-        let max = SetCount { sets: sets_max, bytes: Bytes(bytes_max) };
+    /// the limit of bytes within which it fits, if there is one. While a backup holds the sets, it waits (R74).
+    pub(crate) async fn make_room(&self, bytes: u64, sets_max: u64) -> Result<Option<u64>> {
+        let configured = self.0.settings.files_bytes;
+        if bytes > configured {
+            return Ok(None);
+        }
+        let others = |limit: u64| SetCount { sets: sets_max, bytes: Bytes(limit - bytes) };
         loop {
             let mut outlook = self.0.outlook.lock().await;
             let view = self.0.cluster.view(true).await?;
             let head = FilesHead::read(&view);
-            if head.files.is_within(max) {
-                return Ok(true);
+            if head.files.is_within(others(configured)) {
+                return Ok(Some(configured));
             }
             let is_held = head.is_held(self.0.cluster.now());
-            match fresh(outlook.as_ref(), &view) {
-                Some(known) if !known.least.is_within(max) => return Ok(false),
-                Some(_) if is_held => {}
+            let known = fresh(outlook.as_ref(), &view).map(|known| known.limit_for(bytes, sets_max, configured));
+            match known {
+                Some(None) => return Ok(None),
+                Some(Some(limit)) if head.files.is_within(others(limit)) => return Ok(Some(limit)),
+                Some(Some(_)) if is_held => {}
                 _ => {
                     let (new, needs) = self.look_ahead(view, false).await;
+                    let limit = new.limit_for(bytes, sets_max, configured);
                     let least = outlook.insert(new).least;
-                    if !least.is_within(max) {
-                        return Ok(false);
-                    }
+                    let Some(max) = limit.map(others).filter(|max| !head.files.is_within(*max)) else {
+                        return Ok(limit);
+                    };
                     if !is_held {
-                        return self.shrink_to(needs, self.with_spare(head.files, max, least)).await.map(|()| true);
+                        return self.shrink_to(needs, self.with_spare(head.files, max, least)).await.map(|()| limit);
                     }
                 }
             }
@@ -130,8 +153,9 @@ impl Store {
             let needs = Needs::scan(&view);
             let least = needs.least(offered_before);
             let usage = with_usage.then(|| needs.usage(&view));
+            let promised = needs.promised().map(|(.., bytes)| bytes.0).sum();
             let until = Instant::now() + began.elapsed() * USED_PER_SCAN;
-            (Outlook { until, names: FilesHead::read(&view).names, least, usage }, needs)
+            (Outlook { until, names: FilesHead::read(&view).names, least, promised, usage }, needs)
         });
         look.await
     }
@@ -147,7 +171,7 @@ fn hint(usage: &Usage, kept_for: Millis, payer: Payer) -> String {
     let parts = [
         (usage.unused, format!("are recent uploads that no name or job uses, and expire within {minutes} min")),
         (usage.of_ended_jobs, "belong to ended jobs, and expire with them".to_owned()),
-        (usage.in_use, "belong to names (quorla file remove), definitions and unfinished jobs".to_owned()),
+        (usage.in_use, "belong to names (quorla file remove), definitions, unfinished jobs and retentions".to_owned()),
     ];
     let parts = parts.into_iter().filter(|(bytes, _)| bytes.0 > 0);
     let parts: Vec<String> = parts.map(|(bytes, what)| format!("{} {what}", size(bytes.0))).collect();

@@ -231,11 +231,11 @@ impl Store {
         self.writing(move |disk| disk.keep(&set, number)).await.map_err(of_disk)
     }
 
-    async fn begin(&self, upload: BeginUpload) -> Result<SetRecord> {
-        let command = Command::from(FilesCommand::Begin(upload));
+    async fn begin(&self, mut upload: BeginUpload) -> Result<SetRecord> {
         let mut tries = 0;
         loop {
             tries += 1;
+            let command = Command::from(FilesCommand::Begin(upload));
             let refusal = match self.0.cluster.propose(&command).await? {
                 Reply::Files(FilesOutcome::Set(record)) => return Ok(*record),
                 Reply::Refused(refusal) => refusal,
@@ -259,9 +259,11 @@ impl Store {
                 }
                 _ => return Err(error),
             };
-            if tries > ROOM_TRIES_MAX || !self.make_room(upload.size.stored.0, sets_max).await? {
+            if tries > ROOM_TRIES_MAX {
                 return Err(error);
             }
+            let Some(limit) = self.make_room(upload.size.stored.0, sets_max).await? else { return Err(error) };
+            upload.bytes_max = units::Bytes(limit);
         }
     }
 

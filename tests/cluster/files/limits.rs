@@ -87,6 +87,24 @@ async fn tokens_the_cluster_and_the_caches_of_jobs_have_limits() {
 }
 
 #[tokio::test]
+async fn a_retention_that_fills_the_store_fails_no_save_and_then_refuses_its_own_jobs() {
+    let trial = Trial::start(with(settings(1), "QUORLA__RETENTION__FILES_BYTES", "1MiB")).await;
+    let user = User::new(&trial, tempfile::tempdir().unwrap());
+    let saves = |queue: &str, bytes: u32| {
+        format!("quorla job run --queue {queue} --save out -- sh -c 'head -c {bytes} /dev/urandom > out'")
+    };
+    user.exits(0, &format!("quorla queue set models --retention 180d; {0}; {0}", saves("models", 600_000))).await;
+    eventually_holds("the share is noted as used up", async || {
+        trial.client.teams().await.unwrap()[0].retention.iter().any(|share| share.is_used_up())
+    })
+    .await;
+    user.exits(125, &saves("models", 1)).await.has(&["most for the queue models", "retention.files_bytes"]);
+    user.exits(0, &saves("other", 100_000)).await;
+    user.exits(1, "quorla doctor").await.has(&["the retentions of the team default keep", "more are refused"]);
+    trial.stop().await;
+}
+
+#[tokio::test]
 async fn a_backup_ends_its_hold_on_a_full_store() {
     let settings =
         with(with(settings(1), "QUORLA__RETENTION__FILES_BYTES", "1MiB"), "QUORLA__RETENTION__UNUSED_FILES", "2s");

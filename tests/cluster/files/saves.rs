@@ -1,4 +1,4 @@
-//! What `--save` keeps, and what the next job or a download gets of it (R104).
+//! What `--save` keeps, and what the next job or a download gets of it (R104, R164, R165).
 
 use quorla_cli::local::Settings;
 use quorla_tests::trial::{Trial, settings};
@@ -48,14 +48,14 @@ async fn a_save_names_what_it_leaves_out_and_keeps_the_rest() {
 }
 
 #[tokio::test]
-async fn what_a_job_can_not_read_costs_no_other_file() {
+async fn content_that_is_not_saved_fails_the_job_and_costs_no_other_file() {
     let (trial, user) = start().await;
     let script = r#"quorla job run $(test "$(id -u)" != 0 || echo --run-as nobody) --save out -- sh -ec 'mkdir -p out/shut
-            echo kept > out/kept; touch out/key; chmod 0 out/key out/shut'
-        quorla file get last out/kept --to -"#;
-    let got = user.exits(0, script).await;
-    assert_eq!(got.stdout, "kept\n");
-    got.has(&["out/key (the job's user can't read it)", "out/shut ("]);
+            echo kept > out/kept; touch out/key; chmod 0 out/key out/shut'"#;
+    user.exits(125, script).await.has(&["out/key (the job's user can't read it)", "out/shut ("]);
+    assert_eq!(user.prints("quorla file get last out/kept --partial --to -").await, "kept");
+    let script = r#"quorla job run --save out -- sh -ec 'mkdir out; ln -s "$XDG_CACHE_HOME/model" out/model'"#;
+    user.exits(125, script).await.has(&["must be readable copies", "out/model (a link to"]);
     trial.stop().await;
 }
 
@@ -103,7 +103,7 @@ steps = [
 }
 
 #[tokio::test]
-async fn steps_that_save_one_path_with_two_contents_are_named() {
+async fn steps_that_save_one_path_with_two_contents_fail_the_step_that_takes_both() {
     let (trial, user) = start().await;
     let definition = r#"name = "two"
 steps = [
@@ -112,33 +112,39 @@ steps = [
   { name = "c", command = ["cat", "x"], files_from = ["a", "b"] },
 ]"#;
     user.write("two.toml", definition);
-    let script = "quorla apply two.toml >&2; run=$(quorla definition run two -o id); quorla job wait $run >&2
-        quorla job logs $run/c";
-    let printed = user.exits(0, script).await;
-    assert_eq!(printed.stdout, "b\n");
-    printed.has(&["step c: the steps a and b have saved different files, and it gets those of b: x"]);
+    user.exits(10, "quorla apply two.toml; quorla definition run two --wait").await;
+    user.exits(0, "quorla job info two/c").await.has(&["the steps a and b have saved different files: x"]);
     trial.stop().await;
 }
 
 #[tokio::test]
-async fn the_files_of_a_job_that_has_not_succeeded_come_with_a_warning() {
+async fn a_part_of_the_files_of_a_job_is_refused_unless_it_is_asked_for() {
     let (trial, user) = start().await;
     let script =
         "! quorla array submit --tasks 1-3 --save p --wait -- sh -c 'mkdir p; touch p/{}; test {} != 2 -o -e '$PWD/ok
         quorla job info last -o id";
     let array = user.prints(script).await.lines().last().unwrap().to_owned();
+    let run =
+        async |code: i32, command: &str| user.exits(code, &format!("quorla {}", command.replace("ID", &array))).await;
     // The second lookup of an array is answered from memory.
-    for command in ["file get ID", "file list ID", "file info ID", "file url ID", "file put job:ID --name part"] {
-        user.exits(0, &format!("quorla {}", command.replace("ID", &array))).await.has(&["only 2 of 3 tasks"]);
+    for (code, command, rest) in [
+        (2, "file get ID", ""),
+        (2, "file list ID", ""),
+        (2, "file url ID", ""),
+        (2, "file put job:ID --name part", ""),
+        (125, "job run --files job:ID", "-- true"),
+        (126, "job run --after ID:end --files job:ID", "-- true"),
+    ] {
+        run(code, &format!("{command} {rest}")).await.has(&["only 2 of 3 tasks", "--partial"]);
+        run(0, &format!("{command} --partial {rest}")).await;
     }
-    user.exits(0, &format!("quorla job run --files job:{array} -- true")).await.has(&["only 2 of 3 tasks"]);
-    let script = format!("quorla job run --after {array}:end --files job:{array} -- true");
-    user.exits(0, &script).await.has(&["it got the files of", "only 2 of 3 tasks"]);
-    let script =
-        format!("touch ok; again=$(quorla array retry {array} -o id); quorla job wait $again; quorla file list $again");
-    user.exits(0, &script).await.has(&["only 1 of 3 tasks"]);
+    run(0, "file info ID").await.has(&["only 2 of 3 tasks"]);
+    let script = format!(
+        "touch ok; again=$(quorla array retry {array} -o id); quorla job wait $again >&2; quorla file list $again -o id"
+    );
+    assert_eq!(user.prints(&script).await, "p/1\np/2\np/3");
     let script = "! quorla job run --save half -- sh -c 'touch half; false'; quorla file get last";
-    user.exits(0, script).await.has(&["has not succeeded, so its files may be incomplete"]);
+    user.exits(2, script).await.has(&["has not succeeded, so its files may be incomplete", "--partial"]);
     trial.stop().await;
 }
 

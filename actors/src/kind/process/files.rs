@@ -56,8 +56,6 @@ pub trait Saver: Send + Sync {
 pub struct LaidOut {
     /// The file with the `large_input`, if there is one.
     pub input: Option<OwnedFd>,
-    /// Where its sets contradict each other.
-    pub warnings: Vec<String>,
     /// Saves its files.
     pub saver: Box<dyn Saver>,
     /// Whether its files have their own times.
@@ -78,7 +76,7 @@ pub enum NoFiles {
 pub struct SavedPaths {
     /// The sets and the warnings. It has no `files` if no path exists.
     pub saved: Saved,
-    /// For each path of which nothing is saved, the reason.
+    /// Why the set lacks content. That fails an attempt that has succeeded.
     pub faults: Vec<String>,
 }
 

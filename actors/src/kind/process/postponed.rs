@@ -56,8 +56,6 @@ pub(super) struct Prepared {
     pub(super) stdin_file: Option<Arc<OwnedFd>>,
     pub(super) image: Option<Image>,
     saver: Option<Box<dyn Saver>>,
-    /// About the files that it has got.
-    warnings: Vec<String>,
     has_times: bool,
 }
 
@@ -106,7 +104,7 @@ impl Attempt for Postponed {
                 let of_make =
                     files::make_warning(&self.start.work.program.options, &tails).filter(|_| !prepared.has_times);
                 self.save(&*saver, &workspace, &mut end, &mut tails).await;
-                files::warn(&mut end, prepared.warnings.into_iter().chain(of_make));
+                files::warn(&mut end, of_make);
                 if let Some(workspace) = Arc::into_inner(workspace) {
                     let _ = timeout(REMOVAL_MAX, tokio::task::spawn_blocking(move || workspace.remove())).await;
                 }
@@ -153,7 +151,6 @@ impl Postponed {
             let laid_out = self.processes.files.lay_out(team, &program.options, Arc::clone(workspace)).await?;
             prepared.stdin_file = laid_out.input.map(Arc::new);
             prepared.saver = Some(laid_out.saver);
-            prepared.warnings = laid_out.warnings;
             prepared.has_times = laid_out.has_times;
         }
         let SecretVariables { masked, unmasked } = self.fetch_secrets().await?;

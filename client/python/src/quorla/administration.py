@@ -138,7 +138,7 @@ class Administration(Connected):
         idempotency_key: str | None = None,
     ) -> int:
         """Creates a secret or replaces its value, and returns its version. Only for administrators. A job gets the
-        value with the option `secrets={"VARIABLE": name}`. Without `no_mask`, its output and result show *** instead.
+        value with the option `secrets={"VARIABLE": name}`. Without `no_mask`, its output shows *** instead.
         `allow` replaces its users, as `restrict_secret` does; without it, they stay.
         """
         secret = {

@@ -109,12 +109,13 @@ class AsyncJob(Steps, AsyncFileMethods):
         *,
         echo: bool = False,
         check: bool = True,
+        masked: bool = False,
         when: When | None = None,
         undo: Undo | None = None,
         **options: Unpack[jobs.Options],
     ) -> Later[RunResult]:
         """Runs a program as a step, and returns what it printed. See `Job.run`."""
-        return self._run(self._numbered(Step.of_job(jobs.job(command, **options), when, undo)), echo, check)
+        return self._run(self._numbered(Step.of_job(jobs.job(command, **options), when, undo)), echo, check, masked)
 
     def start(self, command: Sequence[str], **options: Unpack[jobs.Options]) -> Later[str]:
         """Starts a program as a step, and returns the id of the step at once. See `Job.start`."""

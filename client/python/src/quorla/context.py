@@ -222,14 +222,16 @@ class Steps:
     def _results(self, function: Called, ends: Sequence[EndedStep], return_exceptions: bool) -> list[Any]:
         return [(return_exceptions and ended.error) or self._result(function, ended) for ended in ends]
 
-    async def _run(self, step: Step, echo: bool, check: bool) -> RunResult:
+    async def _run(self, step: Step, echo: bool, check: bool, masked: bool) -> RunResult:
         step.keeps_failure = not check
         ended = await self._runner.finish(step, echo)
         if "when" in step.terms:
             return RunResult("", 0, self._store, None)
         saved, error = ended.job.get("saved") if ended.job else None, ended.error
         if check or not error or error.code != "failed":
-            return RunResult(ended.whole().decode(errors="replace"), 0, self._store, saved)
+            return RunResult(ended.whole(masked=masked).decode(errors="replace"), 0, self._store, saved)
+        if not masked:
+            results.check_unmasked(error.job)
         output, is_cut = await self._runner.printed(error.job)
         if is_cut:
             results.log.warning("job %s: some output of its step %s is no longer kept", self.id, error.job["id"])

@@ -113,6 +113,7 @@ class Job(Steps, FileMethods):
         *,
         echo: bool = False,
         check: bool = True,
+        masked: bool = False,
         when: When | None = None,
         undo: Undo | None = None,
         **options: Unpack[jobs.Options],
@@ -123,9 +124,10 @@ class Job(Steps, FileMethods):
         in a sandbox, and gets only the `secrets` that it names. With `echo`, what it prints is also part of the output
         of this job. With `check=False`, a failure raises nothing: the result has its `exit_code`, and what it printed.
         Later attempts get that result too. A timeout still raises. Standard error is only in the logs of the step.
+        If the output has contained a secret, this raises Refused, unless `masked=True` accepts *** in its place.
         """
         step = Step.of_job(jobs.job(command, **options), when, undo)
-        return self._on_loop([step], lambda: self._run(step, echo, check))
+        return self._on_loop([step], lambda: self._run(step, echo, check, masked))
 
     def start(self, command: Sequence[str], **options: Unpack[jobs.Options]) -> str:
         """As `run`, but returns the id of the step at once. With `exec`, this keeps one sandbox for many commands. If

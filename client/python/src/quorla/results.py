@@ -6,6 +6,7 @@ import logging
 from itertools import takewhile
 from typing import Any
 
+from quorla.errors import Refused
 from quorla.files import large
 from quorla.link import Link
 from quorla.types import EventPublished, JobView
@@ -32,16 +33,16 @@ async def large_result(link: Link, job: JobView) -> bytes | None:
     return await link.offload(large.read_result, link.store, digest) if digest else None
 
 
+def check_unmasked(job: JobView | None) -> None:
+    """R166: refuses the output of a step if masking has changed it."""
+    if job and "result" in job.get("masked", ()):
+        message = f"read the output of step {job['name']}: the value of a secret in it was replaced with ***"
+        hint = "To take it like that, pass masked=True. If it is not confidential: quorla secret set NAME --no-mask"
+        raise Refused(message, code="invalid_request", hint=hint)
+
+
 def warn_of_changes(job: JobView) -> None:
     """Logs what the cluster did to the result of an ended job that its caller would not expect."""
-    if job.get("masked"):
-        log.warning(
-            "the %s of %s (job %s) contained the value of a secret, which was replaced with ***. "
-            "If the value is not confidential: quorla secret set NAME --no-mask",
-            " and the ".join(job["masked"]),
-            job["name"],
-            job["id"],
-        )
     for warning in (job.get("saved") or {}).get("warnings", ()):
         log.warning("%s (job %s): %s", job["name"], job["id"], warning)
     if job.get("not_cached"):

@@ -83,10 +83,12 @@ class EndedStep:
         """Why it has no result."""
         return JobNotSucceeded(self.job) if self.job and self.job["state"] != "succeeded" else None
 
-    def whole(self) -> bytes:
-        """All of its output. Raises JobNotSucceeded."""
+    def whole(self, *, masked: bool = False) -> bytes:
+        """All of its output; with `masked`, also if masking has changed it. Raises JobNotSucceeded."""
         if error := self.error:
             raise error
+        if not masked:
+            results.check_unmasked(self.job)
         if self.job and self.is_cut:
             message = f"read the output of step {self.job['name']}: it is too long, and only its end was kept"
             raise Refused(message, code="limit_exceeded", hint="Let the step write a file, and keep it with save=.")

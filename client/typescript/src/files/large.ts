@@ -1,6 +1,6 @@
 // The file sets of jobs: those that they start in, those in inputs, and values too large for the ledger.
 
-import { log } from "../errors.js";
+import { log, Refused } from "../errors.js";
 import { platform } from "../platform.js";
 import type { Call, CallEnd, FilesFrom, JobFiles, JobRequest, JobView, Payload } from "../types.js";
 import { InvalidValue } from "../values.js";
@@ -18,7 +18,9 @@ const SETS_REFERRED_MAX = 256;
 const FILE_BY_PATH = /\{"\$files":"[0-9a-f]{64}","path":"(?:[^"\\]|\\.)*"}/g;
 
 type OneSet = string | URL | File | Files;
-type Layer = OneSet | Record<string, OneSet>;
+type Layer = OneSet | Record<string, OneSet> | PartialFiles;
+/** The files of a job, `job:ID`, also if it does not succeed. */
+type PartialFiles = JobFiles & { partial: true };
 /** A local path, the name of a set or stored files; an object of these by subdirectory; or a list of both. */
 export type GivenFiles = Layer | Layer[];
 /** A job whose files are not uploaded yet. */
@@ -31,6 +33,7 @@ export async function attached(store: Store, { files, ...rest }: NewJob): Promis
     job.files ??= [];
     if (typeof layer === "string" || layer instanceof URL || layer instanceof File || layer instanceof Files)
       job.files.push({ set: await reference(store, layer) });
+    else if (isPartial(layer)) job.files.push(layer);
     else for (const [under, one] of Object.entries(layer)) job.files.push({ set: await reference(store, one), under });
   }
   const sets = job.function && typeof job.stdin === "string" ? setsIn(job.stdin) : [];
@@ -40,6 +43,10 @@ export async function attached(store: Store, { files, ...rest }: NewJob): Promis
   }
   const large = await storeInput(store, job.stdin ?? "");
   return large ? { ...job, large_input: large, stdin: undefined } : job;
+}
+
+function isPartial(layer: Record<string, OneSet> | PartialFiles): layer is PartialFiles {
+  return layer.partial === true;
 }
 
 /** R72: a `File` counts for the cache by its content. A missing one is reported when it is read. */
@@ -110,22 +117,20 @@ export async function resultText(store: Store, job: JobView, inline?: Payload | 
   return job.saved?.large_result ? new File(store, job.saved.large_result, "result").text() : toText(inline ?? "");
 }
 
-/** Warns if the cluster has masked the result of a job, or has not cached it, and of faults in its files. */
+/** Warns if the cluster has not cached the result of a job, and of faults in its files. */
 export function warnOfChanges(job: JobView): void {
   const named = `${job.name} (job ${job.id})`;
-  if (job.masked?.length)
-    log.warn(`the value of a secret was replaced with *** in the ${job.masked.join(" and the ")} of ${named}`);
   for (const warning of job.saved?.warnings ?? []) log.warn(`${named}: ${warning}`);
   if (job.not_cached) log.warn(`the result of ${named} was not cached: ${job.not_cached}`);
 }
 
-/** The `files` of a job as one set. Later sets replace what is in their way, and directories are joined. */
+/** The `files` of a job as one set. Later sets replace what is in their way, but steps must not disagree (R165). */
 export async function givenFiles(store: Store, layers: JobFiles[] = [], filesFrom: FilesFrom[] = []): Promise<Files> {
   const steps = await Promise.all(filesFrom.map((from) => withRemoved(store, from)));
   const savedBy = new Map<EntrySource, EarlierStep>();
   let origins: EntrySource[] = [];
-  for (const [layer, { set, under }] of layers.entries()) {
-    const files = await new FileMethods(store).getFiles(set);
+  for (const [layer, { set, under, partial }] of layers.entries()) {
+    const files = await new FileMethods(store).getFiles(set, { partial });
     if (layers.length === 1 && !under && !steps[0]?.entries.size) return files;
     const own = steps.find((step) => step.layer === layer);
     const given = [await originsOf(store, { [under ?? ""]: files })].flat();
@@ -136,15 +141,13 @@ export async function givenFiles(store: Store, layers: JobFiles[] = [], filesFro
       !taken.has(entry.path) && !parents(entry.path).some((path) => leaves.has(path));
     if (own) {
       const entries = new Map(later.map(({ entry }) => [entry.path, entry]));
-      const warned = new Set(own.builds_on);
       for (const origin of origins) {
         const { entry } = origin;
         const earlier = savedBy.get(origin);
-        if (!earlier || warned.has(earlier.layer) || entry.kind === "d") continue;
+        if (!earlier || own.builds_on.includes(earlier.layer) || entry.kind === "d") continue;
         if (stays(origin) || isSame(entry, entries.get(entry.path))) continue;
-        warned.add(earlier.layer);
         const both = `the steps ${earlier.step} and ${own.step}`;
-        log.warn(`${both} have saved different files, such as "${entry.path}"; the later one counts`);
+        throw disagreement(`${both} have saved different files, such as "${entry.path}"`);
       }
       for (const origin of later) savedBy.set(origin, own);
     }
@@ -165,13 +168,17 @@ async function withRemoved(store: Store, from: FilesFrom): Promise<EarlierStep> 
   return { ...from, entries };
 }
 
-/** R104: a file stays if its step has made it again afterwards, or has changed it beside the one that removed it. */
+/** R104: a file stays if its step has made it again afterwards. Throws if it has changed it meanwhile. */
 function hasRemoved(step: EarlierStep, entry: Entry, own?: EarlierStep): boolean {
   const removed = step.entries.get(entry.path);
   if (!removed || own?.builds_on.includes(step.layer)) return false;
   if (!own || step.builds_on.includes(own.layer) || isSame(entry, removed)) return true;
-  log.warn(`the step ${own.step} has changed "${entry.path}", although the step ${step.step} has removed it; it stays`);
-  return false;
+  throw disagreement(`the step ${own.step} has changed "${entry.path}", which ${step.step} has removed`);
+}
+
+function disagreement(what: string): Refused {
+  const hint = "Save them under other names, or give the later step `files_from` the earlier one.";
+  return new Refused(`join the files of earlier steps: ${what}`, "invalid_request", { hint });
 }
 
 function isSame(one: Entry, other?: Entry): boolean {

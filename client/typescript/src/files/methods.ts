@@ -1,9 +1,8 @@
 // The methods about files that clients and jobs have.
 
-import { log } from "../errors.js";
 import type { Abortable } from "../link.js";
 import { platform } from "../platform.js";
-import type { FileSet, NamedFiles, NamedFilesPage, Shortfall } from "../types.js";
+import type { FileSet, NamedFiles, NamedFilesPage } from "../types.js";
 import { concat, query, randomHex, route, toBytes } from "../wire.js";
 import { bare, type Entry, parsePath } from "./listing.js";
 import { File, Files, fileOf } from "./references.js";
@@ -49,10 +48,13 @@ export class FileMethods {
     });
   }
 
-  /** Looks up `NAME`, `NAME@VERSION`, a digest, or `job:ID` for what a job has saved. Nothing is downloaded. */
-  async getFiles(reference: string): Promise<Files> {
-    const { digest, shortfall } = await this.store.ask<FileSet>("GET", route("files", reference));
-    if (shortfall) log.warn(`the files of ${reference} may be incomplete: ${why(shortfall)}`);
+  /**
+   * Looks up `NAME`, `NAME@VERSION`, a digest, or `job:ID` for what a job has saved. Nothing is downloaded. Throws if that
+   * job, or a task of that array, has not succeeded, unless `partial` is set.
+   */
+  async getFiles(reference: string, { partial }: { partial?: boolean } = {}): Promise<Files> {
+    const path = `${route("files", reference)}${partial ? query({ partial }) : ""}`;
+    const { digest } = await this.store.ask<FileSet>("GET", path);
     return new Files(this.store, digest);
   }
 
@@ -116,12 +118,6 @@ export async function originsOf(store: Store, source: Source, ignore = true): Pr
     else throw new TypeError(`the content of "${path}" must be text, bytes, a Blob, a URL, a File or Files`);
   }
   return all.flat();
-}
-
-function why({ tasks, not_succeeded, with_warnings, first_with_warnings }: Shortfall): string {
-  if (!tasks) return not_succeeded ? "the job has not succeeded" : "the job has warnings about them";
-  const told = `${tasks - not_succeeded} of ${tasks} tasks have succeeded in this array`;
-  return with_warnings ? `${told}, ${with_warnings} with warnings, such as task ${first_with_warnings}` : told;
 }
 
 function moved(origin: EntrySource[] | EntrySource, path: string): EntrySource[] {

@@ -27,7 +27,7 @@ import { journals } from "./journal.js";
 import { isName, NAME_BYTES_MAX, programName, questionName } from "./names.js";
 import { checkRacers, madeOf, type Raced, type Racer, race } from "./races.js";
 import { digest } from "./replay.js";
-import { handled, type Runner, type Step, whole } from "./runner.js";
+import { checkUnmasked, handled, type Runner, type Step, whole } from "./runner.js";
 import { scope } from "./scope.js";
 
 const PROGRESS_BYTES_MAX = 256;
@@ -54,6 +54,8 @@ type Calling<V = never, R = never> = CallOptions & StepOptions<NoInfer<V>, NoInf
 export interface RunOptions extends Options, StepOptions, Partial<DeferredOptions> {
   /** False returns a failure as `exitCode`, also in later attempts once a step has followed. A timeout still throws. */
   check?: boolean;
+  /** True returns the output even if the value of a secret in it was replaced with `***`. Otherwise that throws. */
+  masked?: boolean;
 }
 export interface RunResult {
   output: string;
@@ -204,15 +206,19 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
   }
 
   /** Runs a program. Unless the worker is a job itself, give it `files` or a `workingDirectory`. */
-  run(command: readonly string[], { echo, check = true, when, undo, ...options }: RunOptions = {}): Promise<RunResult> {
+  run(
+    command: readonly string[],
+    { echo, check = true, masked, when, undo, ...options }: RunOptions = {},
+  ): Promise<RunResult> {
     return this.#request(commandJob(command, options), { when, undo }, async (step) => {
       step.keepsFailure = !check;
       const ended = await this.#runner.finish(step, echo);
       const unchecked = !check && ended.job?.state === "failed" && ended.job;
+      if (unchecked && !masked) checkUnmasked(unchecked);
       const saved = ended.job?.saved?.files;
       const result = unchecked
         ? { output: await this.#runner.failedOutput(unchecked), exitCode: new JobNotSucceeded(unchecked).failure.code }
-        : { output: when ? "" : whole(ended), exitCode: 0 };
+        : { output: when ? "" : whole(ended, masked), exitCode: 0 };
       const get = () => {
         if (saved) return new Files(this.store, saved);
         throw new Refused("the command has saved no files", "not_found", { hint: "Name them with `save`." });

@@ -588,9 +588,18 @@ export function handled<T>(promise: Promise<T>): Promise<T> {
   return promise;
 }
 
-/** All of the output of a step that has succeeded. */
-export function whole({ output, job, isCut }: EndedStep): string {
+/** R166: refuses the output of a step if masking has changed it. */
+export function checkUnmasked(job?: api.JobView | null): void {
+  if (!job?.masked?.includes("result")) return;
+  const message = `read the output of step ${job.name}: the value of a secret in it was replaced with ***`;
+  const hint = "To take it like that, pass `masked: true`. If it is not confidential: quorla secret set NAME --no-mask";
+  throw new Refused(message, "invalid_request", { hint });
+}
+
+/** All of the output of a step that has succeeded; with `masked`, also if masking has changed it. */
+export function whole({ output, job, isCut }: EndedStep, masked = false): string {
   if (job && job.state !== "succeeded") throw new JobNotSucceeded(job);
+  if (!masked) checkUnmasked(job);
   if (!isCut) return output;
   const hint = "Let the step write a file, and keep it with `save`.";
   throw new Refused(

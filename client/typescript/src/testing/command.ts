@@ -84,7 +84,7 @@ export class Command {
     try {
       const saving = new Saving(cwd, save, stage);
       const saved: Exit["files"] = saving.isEmpty ? {} : { ".": pathToFileURL(stage) };
-      const why = code === 0 && saving.missing.length ? `there is no "${saving.missing[0]}" to save` : undefined;
+      const why = code === 0 ? saving.fault() : undefined;
       return await this.#end(new Exit(why ? CODES.failed : code, concat(output), saved), why, saving.warnings());
     } finally {
       await rm(stage, { recursive: true, force: true });

@@ -3,15 +3,18 @@
 import * as fs from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 
+/** A link to one of these, or to a file below it, leads to nothing that a job has made. */
+const SYSTEM = ["/bin", "/dev/null", "/dev/stderr", "/dev/stdout", "/etc", "/lib", "/lib64", "/nix", "/sbin", "/usr"];
+
 /** Copies the named paths of `directory` into `stage`. */
 export class Saving {
-  /** The named paths of which nothing is saved. */
-  readonly missing: string[] = [];
   readonly isEmpty: boolean;
   #root: string;
   #named: string[];
   #stage: string;
   #copies = new Map<string, string>();
+  #missing: string[] = [];
+  #lost: string[] = [];
   #leftOut: string[] = [];
   #dangling: string[] = [];
 
@@ -21,7 +24,7 @@ export class Saving {
     this.#stage = stage;
     const added: string[] = [];
     for (const path of this.#named) {
-      if (!this.#destination(path)) this.missing.push(relative(this.#root, path));
+      if (!this.#destination(path)) this.#missing.push(relative(this.#root, path));
       else if (!added.some((above) => isIn(path, above))) {
         added.push(path);
         fs.mkdirSync(dirname(this.#staged(path)), { recursive: true });
@@ -29,6 +32,13 @@ export class Saving {
       }
     }
     this.isEmpty = !added.length;
+  }
+
+  /** Why the saved files lack content, if they do. */
+  fault(): string | undefined {
+    if (this.#missing.length) return `there is no "${this.#missing[0]}" to save`;
+    if (this.#lost.length) return `these must be readable copies, or be removed: ${this.#lost.sort().join(", ")}`;
+    return undefined;
   }
 
   /** What the user should know about the saved files. */
@@ -41,7 +51,7 @@ export class Saving {
     const status = fs.lstatSync(real);
     if (status.isSymbolicLink()) this.#addLink(at, real);
     else if (!this.#named.includes(at) && !canRead(real, status))
-      this.#leftOut.push(`${relative(this.#root, at)} (the job's user can't read it)`);
+      this.#lost.push(`${relative(this.#root, at)} (the job's user can't read it)`);
     else if (status.isDirectory()) {
       fs.mkdirSync(this.#staged(at), { recursive: true });
       for (const name of fs.readdirSync(real)) this.#add(join(at, name), join(real, name));
@@ -59,14 +69,24 @@ export class Saving {
     if (!end && isPlain && isIn(written, this.#root) && isAbsent(written)) {
       this.#dangling.push(relative(this.#root, at));
       link(target);
-    } else if (!end) this.#leftOut.push(`${relative(this.#root, at)} (a link to ${target})`);
-    else if (this.#isSaved(end) || end === this.#root || (at === real && isIn(at, end)))
+    } else if (!end) {
+      const list = this.#losesContent(real, written) ? this.#lost : this.#leftOut;
+      list.push(`${relative(this.#root, at)} (a link to ${target})`);
+    } else if (this.#isSaved(end) || end === this.#root || (at === real && isIn(at, end)))
       link(isPlain && (written === end || this.#isSaved(written)) ? target : relative(dirname(at), end));
     else if (copy) link(relative(dirname(at), join(copy[1], relative(copy[0], end))));
     else {
       if (fs.statSync(end).isDirectory()) this.#copies.set(end, at);
       this.#add(at, end);
     }
+  }
+
+  /** Whether a link that can't be saved may lead to something that the command has made. */
+  #losesContent(link: string, written: string): boolean {
+    const end = fs.existsSync(link) ? fs.realpathSync.native(link) : written;
+    const isOfSystem = SYSTEM.some((system) => isIn(written, system) || isIn(end, system));
+    const isInterpreter = basename(dirname(link)) === "bin" && fs.existsSync(join(link, "../../pyvenv.cfg"));
+    return !(isIn(end, this.#root) || isOfSystem || isInterpreter);
   }
 
   /** The file or directory to which a path leads, if that is inside of the command's directory. */

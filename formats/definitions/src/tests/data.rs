@@ -18,7 +18,7 @@ steps = [
 #[test]
 fn steps_take_data_and_wait_for_it_and_all_of_it_can_be_written_and_read_again() {
     let read = accepted(PIPELINE);
-    let config = JobFiles { set: "config@3".parse().unwrap(), under: Some("conf".into()) };
+    let config = JobFiles { set: "config@3".parse().unwrap(), under: Some("conf".into()), partial: false };
     assert_eq!(read.steps[0].job.files, [FilesDigest([1; 32]).into(), config, FilesDigest([5; 32]).into()]);
     assert_eq!((read.steps[1].job.files.len(), read.steps[2].job.files.len()), (0, 3));
     assert_eq!((read.params["days"].as_str(), &read.steps[0].items), ("1.10", &vec!["x".to_owned(), "2".to_owned()]));

@@ -71,6 +71,8 @@ pub(super) struct Way {
     pub(super) is_absolute: bool,
     /// Directories that it has left with `..`.
     pub(super) left: Vec<SetPath>,
+    /// The absolute target that has led out of the directory.
+    pub(super) outside: Option<Vec<u8>>,
 }
 
 impl JobDirectory {
@@ -163,7 +165,9 @@ impl JobDirectory {
                     way.links.push(next);
                     if target.starts_with(b"/") {
                         way.is_absolute = true;
-                        let Some(inside) = self.inside(&target) else { return Ok((Destination::Outside, way)) };
+                        let Some(inside) = self.inside(&target) else {
+                            return Ok((Destination::Outside, Way { outside: Some(target), ..way }));
+                        };
                         target = inside;
                         above.clear();
                         here = self.top()?;

@@ -1,10 +1,13 @@
 //! Makes a set from the paths that a job saves (R104).
 //!
-//! The job's work is done, so one entry that a set can't have must not cost all others: it is left out and named. A link stays
-//! a link if its target is saved too, and is otherwise replaced by that target.
+//! The job's work is done, so one entry that a set can't have must not cost all others: it is left out and named. If content is
+//! lost with it, that is a fault (R165). A link stays a link if its target is saved too, and is otherwise replaced by that target.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::io::ErrorKind;
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::Path;
 
 use quorla_api::REMOVED_PATH;
 
@@ -20,6 +23,11 @@ use crate::scan::Scan;
 
 const OUTSIDE: &str = "outside of the job's directory";
 const NOWHERE: &str = "which does not exist";
+/// A link to one of these, or to a file below it, leads to nothing that a job has made.
+const SYSTEM_PATHS: [&str; 10] =
+    ["/bin", "/dev/null", "/dev/stderr", "/dev/stdout", "/etc", "/lib", "/lib64", "/nix", "/sbin", "/usr"];
+/// Marks a virtual environment of Python, whose `bin` has links to an interpreter that may be anywhere.
+const VIRTUAL_ENVIRONMENT: &[u8] = b"pyvenv.cfg";
 
 /// What a job has saved.
 #[derive(Debug)]
@@ -28,7 +36,7 @@ pub struct Saving {
     pub scan: Scan,
     /// The set for [`Saved::removed`](quorla_api::Saved::removed), if the job has removed files.
     pub removed: Option<Scan>,
-    /// For each named path of which nothing is saved, the reason.
+    /// Why the set lacks content: named paths of which nothing is saved, and files in them that could not be read.
     pub faults: Vec<String>,
     /// What the job's user should know about the set.
     pub warnings: Vec<String>,
@@ -47,7 +55,10 @@ struct Saver<'a> {
     links: Vec<Link>,
     /// Directories that are saved under another path: their real path, and that one.
     copies: BTreeMap<SetPath, SetPath>,
+    /// What a set can't have, and has no content of the job.
     left_out: Vec<(SetPath, String)>,
+    /// What is left out although it may have content of the job.
+    lost: Vec<(SetPath, String)>,
     /// Paths that are left out although they exist. They do not count as removed.
     unread: BTreeSet<SetPath>,
     dangling: Vec<SetPath>,
@@ -79,11 +90,12 @@ pub fn save(
         links: Vec::new(),
         copies: BTreeMap::new(),
         left_out: Vec::new(),
+        lost: Vec::new(),
         unread: BTreeSet::new(),
         dangling: Vec::new(),
         progress,
     };
-    let faults = saver.add_named()?;
+    let mut faults = saver.add_named()?;
     while let Some(link) = saver.links.pop() {
         let at = link.at.clone();
         saver.decide(link).or_else(|error| saver.leave_out(at, error))?;
@@ -96,6 +108,9 @@ pub fn save(
         [] => None,
         _ => Some(Scan::of_bytes(vec![(SetPath::new(REMOVED_PATH)?, removed.encode().into())])?),
     };
+    faults.extend(
+        with_reasons(&mut saver.lost).map(|lost| format!("these must be readable copies, or be removed: {lost}")),
+    );
     let mut warnings = saver.warnings();
     let scan = Scan::gathered(list, directory.roots.clone(), saver.elsewhere);
     warnings.extend(credentials::warning(&scan, given));
@@ -202,7 +217,7 @@ impl Saver<'_> {
             Error::Path { .. } => "the paths in it are too long or too deep",
             _ => return Err(error),
         };
-        self.left_out.push((path.clone(), why.to_owned()));
+        self.lost.push((path.clone(), why.to_owned()));
         self.unread.insert(path);
         Ok(())
     }
@@ -223,7 +238,12 @@ impl Saver<'_> {
             && way.links.iter().all(|link| self.is_saved(link))
             && way.left.iter().all(|directory| self.is_saved(directory) || at.starts_with(directory));
         let why = match destination {
-            Destination::Outside => OUTSIDE.to_owned(),
+            Destination::Outside if way.outside.as_deref().is_some_and(is_of_system) => OUTSIDE.to_owned(),
+            Destination::Outside if self.is_interpreter(&real)? => OUTSIDE.to_owned(),
+            Destination::Outside => {
+                self.lost.push((at, format!("a link to {}, {OUTSIDE}", shown(&target))));
+                return Ok(());
+            }
             Destination::Loop => "in a loop".to_owned(),
             Destination::Node(_, Node::Special(what)) => format!("which is {what}"),
             Destination::Nothing if !is_plain => NOWHERE.to_owned(),
@@ -249,6 +269,13 @@ impl Saver<'_> {
         };
         self.left_out.push((at, format!("a link to {}, {why}", shown(&target))));
         Ok(())
+    }
+
+    /// Whether this link is in the directory `bin` of a virtual environment.
+    fn is_interpreter(&self, link: &SetPath) -> Result<bool, Error> {
+        let Some(programs) = link.parent().filter(|parent| parent.name() == b"bin") else { return Ok(false) };
+        let mark = SetPath::child(programs.parent().as_ref(), VIRTUAL_ENVIRONMENT)?;
+        Ok(matches!(self.directory.follow(&mark)?.0, Destination::Node(..)))
     }
 
     /// Where the set has `end`, the destination of a link. The inner `None` is the root. A link to a directory above itself is
@@ -324,16 +351,23 @@ impl Saver<'_> {
     }
 
     fn warnings(&mut self) -> Vec<String> {
-        self.left_out.sort();
         self.dangling.sort();
-        let left_out: Vec<String> = self.left_out.iter().map(|(path, what)| format!("{path} ({what})")).collect();
         let mut warnings = Vec::new();
-        if !left_out.is_empty() {
-            warnings.push(format!("not saved: {}", some_of(&left_out)));
-        }
+        warnings.extend(with_reasons(&mut self.left_out).map(|left_out| format!("not saved: {left_out}")));
         if !self.dangling.is_empty() {
             warnings.push(format!("saved, but links to something that does not exist: {}", some_of(&self.dangling)));
         }
         warnings
     }
+}
+
+fn is_of_system(target: &[u8]) -> bool {
+    SYSTEM_PATHS.iter().any(|system| Path::new(OsStr::from_bytes(target)).starts_with(system))
+}
+
+/// For example `a (a socket), b (a named pipe)`. `None` if there are no paths.
+fn with_reasons(paths: &mut [(SetPath, String)]) -> Option<String> {
+    paths.sort();
+    let named: Vec<String> = paths.iter().map(|(path, why)| format!("{path} ({why})")).collect();
+    (!named.is_empty()).then(|| some_of(&named))
 }

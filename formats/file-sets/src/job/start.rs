@@ -35,11 +35,9 @@ pub struct Start {
     pub list: Arc<List>,
     /// The same with what earlier steps have removed. So it stays removed for the steps after this job, too.
     pub with_removed: Arc<List>,
-    /// Where steps contradict each other.
-    pub warnings: Vec<String>,
 }
 
-/// Paths by the positions of two steps, in which the second one has prevailed.
+/// The paths about which two steps disagree, by the positions of these steps.
 type Conflicts = BTreeMap<(usize, usize), Vec<SetPath>>;
 
 /// Reads the list in a set of [`Saved::removed`](quorla_api::Saved::removed).
@@ -50,12 +48,12 @@ pub fn read_removed(set: &List, source: Source<'_>) -> Result<List, Error> {
     List::decode(&encoded)
 }
 
-/// Joins the sets. Where several have a path, the last one counts.
+/// Joins the sets. Where several have a path, the last one counts, unless two steps contradict each other (R165).
 pub fn start(sets: &[Given<'_>]) -> Result<Start, Error> {
     if let [Given { list, under: None, removed, .. }] = sets
         && removed.is_empty()
     {
-        return Ok(Start { list: Arc::clone(list), with_removed: Arc::clone(list), warnings: Vec::new() });
+        return Ok(Start { list: Arc::clone(list), with_removed: Arc::clone(list) });
     }
     let mut changed = Conflicts::new();
     let kept = without_removed(sets, &mut changed)?;
@@ -73,22 +71,17 @@ pub fn start(sets: &[Given<'_>]) -> Result<Start, Error> {
         false => joined(&sets.iter().map(|set| Arc::clone(set.list)).collect::<Vec<_>>(), Links::Any)?,
     };
     let name = |position: usize| sets[position].from.map_or("", |from| from.step.as_str());
-    let mut warnings = Vec::new();
-    for ((earlier, later), paths) in replaced(sets, &kept, &list) {
+    if let Some(((earlier, later), paths)) = replaced(sets, &kept, &list).pop_first() {
         let [earlier, later] = [earlier, later].map(name);
-        let paths = some_of(&paths);
-        warnings.push(format!(
-            "the steps {earlier} and {later} have saved different files, and it gets those of {later}: {paths}"
-        ));
+        let what = format!("the steps {earlier} and {later} have saved different files");
+        return Err(Error::StepsDisagree { what, paths: some_of(&paths) });
     }
-    for ((remover, changer), paths) in changed {
+    if let Some(((remover, changer), paths)) = changed.pop_first() {
         let [remover, changer] = [remover, changer].map(name);
-        warnings.push(format!(
-            "it gets files that {changer} has changed, although {remover} has removed them: {}",
-            some_of(&paths)
-        ));
+        let what = format!("the step {changer} has changed files that {remover} has removed");
+        return Err(Error::StepsDisagree { what, paths: some_of(&paths) });
     }
-    Ok(Start { list, with_removed, warnings })
+    Ok(Start { list, with_removed })
 }
 
 /// Whether the step of the set `later` has started with the files of the set at this position, directly or not.
@@ -96,7 +89,7 @@ fn builds_on(later: &Given<'_>, position: usize) -> bool {
     later.from.is_some_and(|from| from.builds_on.iter().any(|earlier| *earlier as usize == position))
 }
 
-/// The list of each set. A file that one step has removed, and another one has changed beside it, stays and is noted.
+/// The list of each set. A file that one step has removed, and another one has changed beside it, is noted.
 fn without_removed(sets: &[Given<'_>], changed: &mut Conflicts) -> Result<Vec<Arc<List>>, Error> {
     let mut lists: Vec<Arc<List>> = sets.iter().map(|set| Arc::clone(set.list)).collect();
     for (remover_at, remover) in sets.iter().enumerate().filter(|(_, set)| !set.removed.is_empty()) {

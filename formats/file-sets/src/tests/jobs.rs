@@ -77,6 +77,18 @@ fn what_a_set_can_not_have_is_named_and_the_rest_is_saved() {
 }
 
 #[test]
+fn a_link_to_content_outside_of_the_directory_is_a_fault() {
+    let lines =
+        ["env/bin/python->/opt/python", "env/pyvenv.cfg=1", "out/kept=1", "out/model->/cache/m", "out/up->../.."];
+    let (_place, directory) = directory(&lines);
+    let saving = saved(&directory, &[], &[]);
+    assert!(saving.scan.list().get(&path("out/kept")).is_some());
+    let [fault] = &saving.faults[..] else { panic!("{:?}", saving.faults) };
+    assert!(fault.contains("out/model (a link to /cache/m") && fault.contains("out/up ("), "{fault}");
+    assert!(!fault.contains("python") && saving.warnings.concat().contains("env/bin/python"), "{saving:?}");
+}
+
+#[test]
 fn files_with_credentials_are_named_unless_the_job_was_given_them() {
     let lines = [
         ".gitconfig=1",
@@ -111,25 +123,25 @@ fn a_directory_that_is_too_deep_costs_no_other_file() {
     fs::create_dir_all(place.path().join("out").join("d/".repeat(140))).unwrap();
     let saving = saved(&directory, &["out"], &[]);
     assert!(saving.scan.list().get(&path("out/kept")).is_some());
-    assert!(saving.warnings.concat().contains("too deep"), "{:?}", saving.warnings);
+    assert!(saving.faults.concat().contains("too deep"), "{:?}", saving.faults);
 }
 
 #[test]
-fn removed_files_stay_removed_and_conflicts_are_named() {
+fn removed_files_stay_removed_and_steps_that_disagree_are_refused() {
     /// What a step has saved and removed, and the layers that it builds on.
     type Step = (&'static [&'static str], &'static [&'static str], &'static [u32]);
     let remover: Step = (&["d/a=1"], &["d/bad=1"], &[]);
     let rows: [(&[Step], &[&str], &str); 8] = [
         (&[remover], &["d/a=1", "d/own=1"], ""),
         (&[remover, (&["d/b=1", "d/bad=1"], &[], &[])], &["d/a=1", "d/b=1", "d/own=1"], ""),
-        (&[remover, (&["d/bad=2"], &[], &[])], &["d/a=1", "d/bad=2", "d/own=1"], "s2 has changed, although s1"),
+        (&[remover, (&["d/bad=2"], &[], &[])], &[], "s2 has changed files that s1 has removed: d/bad"),
         (&[remover, (&["d/bad=1"], &[], &[1])], &["d/a=1", "d/bad=1", "d/own=1"], ""),
         (&[(&["d/bad=2"], &[], &[]), (&["d"], &["d/bad=2"], &[1])], &["d/own=1"], ""),
-        (&[(&["x=1"], &[], &[]), (&["x=2"], &[], &[])], &["d/bad=1", "d/own=1", "x=2"], "gets those of s2: x"),
-        (&[(&["x/y=1"], &[], &[]), (&["x=2"], &[], &[])], &["d/bad=1", "d/own=1", "x=2"], "gets those of s2: x/y"),
+        (&[(&["x=1"], &[], &[]), (&["x=2"], &[], &[])], &[], "s1 and s2 have saved different files: x;"),
+        (&[(&["x/y=1"], &[], &[]), (&["x=2"], &[], &[])], &[], "s1 and s2 have saved different files: x/y;"),
         (&[(&["x=1"], &[], &[]), (&["x=2"], &[], &[1])], &["d/bad=1", "d/own=1", "x=2"], ""),
     ];
-    for (steps, expected, warning) in rows {
+    for (steps, expected, refusal) in rows {
         let own = Arc::new(list(&["bad=1", "own=1"]));
         let under = path("d");
         let from = |(layer, (saved, _, builds_on)): (u32, &Step)| {
@@ -142,11 +154,13 @@ fn removed_files_stay_removed_and_conflicts_are_named() {
         for ((set, from), (_, removed, _)) in saved.iter().zip(steps) {
             sets.push(Given { list: set, under: None, from: Some(from), removed: vec![list(removed)] });
         }
-        let start = start(&sets).unwrap();
-        assert_eq!(*start.list, list(expected), "{steps:?}");
-        assert!(start.with_removed.get(&path("d/bad")).is_some());
-        let said = start.warnings.concat();
-        assert!(said.contains(warning) && said.is_empty() == warning.is_empty(), "{steps:?}: {said}");
+        match start(&sets) {
+            Ok(start) => {
+                assert_eq!((&*start.list, refusal), (&list(expected), ""), "{steps:?}");
+                assert!(start.with_removed.get(&path("d/bad")).is_some());
+            }
+            Err(error) => assert!(!refusal.is_empty() && error.to_string().contains(refusal), "{steps:?}: {error}"),
+        }
     }
 }
 
@@ -196,7 +210,8 @@ proptest! {
         let saving = saved(&directory, &["out"], &[]);
         let list = saving.scan.list();
         list.check_links().unwrap();
-        for link in ["out/l", "out/m"].into_iter().filter(|link| !saving.warnings.concat().contains(link)) {
+        let named = saving.warnings.concat() + &saving.faults.concat();
+        for link in ["out/l", "out/m"].into_iter().filter(|link| !named.contains(link)) {
             let real = place.path().join(link);
             if real.is_dir() {
                 assert!(list.is_directory(&path(link)), "{lines:?}");

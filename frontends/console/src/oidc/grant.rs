@@ -44,7 +44,15 @@ mod tests {
         let groups = vec![name.to_owned()];
         let admin_groups = vec![format!("{name}-leads")];
         let settings = TeamSettings { groups, admin_groups, ..TeamSettings::default() };
-        TeamView { name: name.to_owned(), number: 1, settings, usage: Default::default(), running: 0, waiting: 0 }
+        TeamView {
+            name: name.to_owned(),
+            number: 1,
+            settings,
+            usage: Default::default(),
+            running: 0,
+            waiting: 0,
+            retention: Vec::new(),
+        }
     }
 
     #[test]

@@ -20,13 +20,13 @@ const MORE: &str = " There is more: pass `next` as cursor.";
 
 pub(super) const FILES: Tool = Tool {
     name: "files",
-    description: "List the files that a job has saved or that a file set has, or read one as text, up to 12 KB a call. \
-                  Without job and set, list the named sets.",
+    description: "List the files of a job or file set, or read one as text, 12 KB a call. Without both, list the named sets.",
     effect: Effect::Reads,
     parameters: &[
         optional("job", Kind::Text, "Id, unique prefix of an id, or name"),
         optional("set", Kind::Text, "Digest, NAME or NAME@VERSION"),
         optional("path", Kind::Text, "A file to read, or a directory to list"),
+        optional("partial", Kind::Flag, ""),
         CURSOR,
     ],
     perform: |call| Box::pin(files(call)),
@@ -48,6 +48,9 @@ async fn files(call: &Call<'_>) -> Outcome {
         SetPath::parse(arguments.text("path").unwrap_or_default()).map_err(|error| invalid(error.to_string()))?;
     let path = path.as_ref().map_or(&[][..], SetPath::as_bytes);
     let first = entries(caller, set, path, 0).await?;
+    if !arguments.flag("partial") {
+        first.set.whole("the argument `partial`")?;
+    }
     let digest = first.set.digest;
     let mut report = match &first.entries[..] {
         [entry] if entry.path.as_bytes() == path && entry.kind != EntryKind::Directory => {

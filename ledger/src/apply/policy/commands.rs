@@ -584,9 +584,11 @@ impl HistoryCommand {
                 client(request, Reach::Queue(queue)),
             ),
             // Only the leader sends these.
-            Self::Switch { .. } | Self::Backfill { .. } | Self::Plan { .. } | Self::Commit { .. } => {
-                (None, Sender::Unlimited)
-            }
+            Self::Switch { .. }
+            | Self::Backfill { .. }
+            | Self::Plan { .. }
+            | Self::Commit { .. }
+            | Self::NotePromises(_) => (None, Sender::Unlimited),
         };
         Policy { check: checked(move || history::check(self)), audit, sender, adds_work: false }
     }

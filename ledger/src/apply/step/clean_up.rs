@@ -24,7 +24,7 @@ use crate::{
     step::{CleanUp, CleanUpStage, Flow, Occasion, STOPS_ALL, StepMarks, StepRecord, effect::Effect},
     tables,
     units::{Bytes, Millis, to_u64},
-    version::{CLEAN_UP, EFFECTS_UNDONE},
+    version::{CLEAN_UP, EFFECTS_UNDONE, MASKED_RESULTS_REFUSED},
 };
 
 /// Why a step failed or was stopped, for its history.
@@ -184,6 +184,9 @@ impl<R: Records> Transaction<'_, R> {
         }
         if step.saved().is_some_and(|saved| saved.large_result.is_some()) {
             return Err("the result of its step is a file, which an undo can't get");
+        }
+        if step.has_masked_result() && !self.replays_before(MASKED_RESULTS_REFUSED) {
+            return Err("the output of its step has *** in place of a secret");
         }
         let tails = step.result_fence().and_then(|fence| self.read::<Tails>(&tables::tails(step.id, fence)));
         let result = match step.question().and_then(|question| question.answer.as_ref()) {

@@ -94,6 +94,7 @@ fn name(table: Table) -> &'static str {
         Table::PartUsers => "PartUsers",
         Table::Erasures => "Erasures",
         Table::Tombstones => "Tombstones",
+        Table::Promises => "Promises",
         Table::QueueStarts => "QueueStarts",
     }
 }

@@ -24,6 +24,8 @@ use super::tar::{self, Upload};
 
 /// Paths that one upload removes from its base.
 const REMOVED_MAX: usize = 100;
+/// How a client asks for a part of a job's files, over HTTP and in the libraries.
+const PARTIAL: &str = "the option `partial` to look them up";
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -74,6 +76,13 @@ impl Input for SetAt {
     async fn read(_: &RequestContext, received: &mut Received) -> Answer<Self> {
         Ok(Self(received.segment().parse()?))
     }
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+struct PartQuery {
+    /// Accept the files of a job that has not succeeded, or of only some tasks of an array.
+    partial: bool,
 }
 
 /// A body to upload, and the parameters that are paths.
@@ -134,6 +143,8 @@ struct EntriesPage {
     /// The maximum number of entries, up to 1,000.
     #[schemars(range(min = 1, max = 1_000))]
     limit: Option<u32>,
+    /// Accept the files of a job that has not succeeded, or of only some tasks of an array.
+    partial: bool,
 }
 
 /// The part of a set to download.
@@ -197,7 +208,7 @@ async fn upload(
     query.name.as_deref().map(check_files_name).transpose()?;
     let base = match query.base {
         Some(base) => {
-            let digest = told!(&asked, FilesRequest::Info(base.parse()?), FilesReply::Info).digest;
+            let digest = look_up(&asked, base.parse()?, false).await?.digest;
             // R68: this keeps the base during the upload. It does not matter if this node has no copy yet.
             ask(&asked, FilesRequest::Offer { digest, bytes: 0 }).await?;
             Some(asked.front().files()?.list(digest).await?)
@@ -212,13 +223,19 @@ async fn upload(
     Ok(Created(set))
 }
 
-async fn info(asked: RequestContext, SetAt(set): SetAt) -> Answer<Found<FileSet>> {
-    Ok(Found(told!(&asked, FilesRequest::Info(set), FilesReply::Info)))
+/// R164: refuses a part of a job's files, unless `partial` asks for it.
+async fn look_up(asked: &RequestContext, set: FilesRef, partial: bool) -> Answer<FileSet> {
+    let found = told!(asked, FilesRequest::Info(set), FilesReply::Info);
+    Ok(if partial { found } else { found.whole(PARTIAL)? })
+}
+
+async fn info(asked: RequestContext, (SetAt(set), Query(part)): (SetAt, Query<PartQuery>)) -> Answer<Found<FileSet>> {
+    Ok(Found(look_up(&asked, set, part.partial).await?))
 }
 
 async fn keep(asked: RequestContext, SetAt(set): SetAt) -> Answer<Found<FileSet>> {
     ask(&asked, FilesRequest::Missing(Vec::new())).await?;
-    let digest = told!(&asked, FilesRequest::Info(set), FilesReply::Info).digest;
+    let digest = look_up(&asked, set, false).await?.digest;
     let offered = told!(&asked, FilesRequest::Offer { digest, bytes: 0 }, FilesReply::Offered);
     let missing =
         || ErrorBody::new(ErrorCode::NotFound, format!("this node has no intact copy of the file set {digest}"));
@@ -230,11 +247,18 @@ async fn entries(
     (SetAt(set), UnderParameter(under), Query(page)): (SetAt, UnderParameter, Query<EntriesPage>),
 ) -> Answer<Found<EntryPage>> {
     let query = EntriesQuery { set, under, from: page.from, limit: page.limit.unwrap_or(ENTRIES_LISTED_MAX) };
-    Ok(Found(told!(&asked, FilesRequest::Entries(query), FilesReply::Entries)))
+    let listed = told!(&asked, FilesRequest::Entries(query), FilesReply::Entries);
+    if !page.partial {
+        listed.set.whole(PARTIAL)?;
+    }
+    Ok(Found(listed))
 }
 
-async fn content(asked: RequestContext, (SetAt(set), wanted): (SetAt, DownloadRequest)) -> Answer<Download> {
-    let set = told!(&asked, FilesRequest::Info(set), FilesReply::Info);
+async fn content(
+    asked: RequestContext,
+    (SetAt(set), wanted, Query(part)): (SetAt, DownloadRequest, Query<PartQuery>),
+) -> Answer<Download> {
+    let set = look_up(&asked, set, part.partial).await?;
     let sender = (asked.caller().who(), &asked.caller().via);
     Ok(download(asked.gateway(), sender, set.digest, wanted.path, &wanted.headers).await?.warned_of(set.shortfall))
 }
@@ -261,7 +285,7 @@ async fn set_name(
     (PathName(name), Json(new), Key(key)): (PathName, Json<NewFilesVersion>, Key),
 ) -> Answer<Found<NamedFiles>> {
     ask(&asked, FilesRequest::Missing(Vec::new())).await?;
-    let digest = told!(&asked, FilesRequest::Info(new.set), FilesReply::Info).digest;
+    let digest = look_up(&asked, new.set, false).await?.digest;
     change(asked, name, FilesNameChange::Set(digest), key).await
 }
 

@@ -1,13 +1,13 @@
 //! Keeps the secrets of a job out of the ledger when its program uses the API.
 //!
-//! What a worker reports is masked, like the output of a process. Other changes are refused, because a masked command
-//! or input would do something other than the program asked for. Live output is masked where it is recorded.
+//! What a worker reports for people is masked, like the output of a process. A call fails if its result or state has a secret,
+//! and other changes are refused, because a masked value would do something other than the program asked for (R166). Live output
+//! is masked where it is recorded.
 
 use quorla_api::{
     CallEnd, CallOutcome, ErrorBody, ErrorCode, JobFailure, Payload, Request, StepRequest, codec::encode_body,
 };
 use quorla_client::worker::Failure;
-use quorla_ledger::outcome::Masked;
 use quorla_processes::mask::Mask;
 use serde::de::IgnoredAny;
 
@@ -22,7 +22,7 @@ pub(crate) fn in_request(mask: Option<&Mask>, request: &mut Request) -> ApiResul
     match request {
         Request::ReportOutput(report) => report.output.iter_mut().for_each(|output| mask.hide_in(&mut output.text)),
         Request::ReportWork(report) => {
-            // Its ends are masked by `in_end` when they are recorded, together with what has changed.
+            // Its ends are masked by `in_end` when they are recorded.
             report.progress.iter_mut().for_each(|call| mask.hide_in(&mut call.progress.message));
         }
         // A failure is masked. A result is refused below, because the program continues with its own copy.
@@ -56,33 +56,25 @@ fn in_failure(mask: &Mask, failure: &mut JobFailure) {
     }
 }
 
-/// Masks the end of a call, and says what that has changed.
-pub(crate) fn in_end(mask: &Mask, end: &mut CallEnd) -> Masked {
+/// Masks the failure of a call. R166: fails a call whose result or state masking would change.
+pub(crate) fn in_end(mask: &Mask, end: &mut CallEnd) {
     let has_secret = |value: &Payload| mask.apply(value.as_bytes()).is_some();
-    let masked = match &end.outcome {
-        CallOutcome::Done(result) => {
-            Masked { result: has_secret(result), state: end.state.as_ref().is_some_and(has_secret) }
-        }
-        _ => Masked::NOTHING,
-    };
     end.failure.iter_mut().for_each(|failure| in_failure(mask, failure));
     end.progress.iter_mut().for_each(|progress| mask.hide_in(&mut progress.message));
-    let is_state_whole = end.state.as_mut().is_none_or(|state| in_value(mask, state));
-    let is_broken = match &mut end.outcome {
-        CallOutcome::Done(result) => !(in_value(mask, result) && is_state_whole),
-        CallOutcome::Failed { message, .. } => {
-            mask.hide_in(message);
-            false
-        }
-        CallOutcome::GivenUp => false,
-    };
-    if is_broken {
-        let message = "the result or the state contains a secret of the worker, and is not valid JSON without it";
-        end.outcome = CallOutcome::Failed { code: Failure::UNFIT, message: message.to_owned() };
-        end.failure = Some(crate::view::failure::unfit_result(message));
-        return Masked::NOTHING;
+    if let CallOutcome::Failed { message, .. } = &mut end.outcome {
+        mask.hide_in(message);
     }
-    masked
+    let was_in_state = end.state.take_if(|state| has_secret(state)).is_some();
+    let part = match &end.outcome {
+        CallOutcome::Done(result) if has_secret(result) => "result",
+        CallOutcome::Done(_) if was_in_state => "state",
+        CallOutcome::Done(_) | CallOutcome::Failed { .. } | CallOutcome::GivenUp => return,
+    };
+    let message = format!(
+        "the {part} contains the value of a secret of the worker. If that is not confidential: quorla secret set NAME --no-mask"
+    );
+    end.failure = Some(crate::view::failure::unfit_result(&message));
+    end.outcome = CallOutcome::Failed { code: Failure::UNFIT, message };
 }
 
 /// Returns false if the value was JSON, and is not any more. That happens if a secret is a part of a number, for example.
@@ -107,22 +99,17 @@ mod tests {
     fn hidden(result: &str, state: &str) -> CallEnd {
         let outcome = CallOutcome::Done(result.into());
         let mut end = CallEnd { state: Some(state.into()), ..CallEnd::new(JobId::from_u128(1), 1, outcome) };
-        let masked = in_end(&mask(), &mut end);
-        let is_done = matches!(end.outcome, CallOutcome::Done(_));
-        assert_eq!(
-            (masked.result, masked.state),
-            (is_done && result.contains("5432"), is_done && state.contains("hunter"))
-        );
+        in_end(&mask(), &mut end);
         end
     }
 
     #[test]
-    fn a_call_fails_if_masking_breaks_its_result_or_state() {
-        let end = hidden(r#""db:5432""#, r#"["hunter2hunter2"]"#);
-        assert_eq!((end.outcome, end.state), (CallOutcome::Done(r#""db:***""#.into()), Some(r#"["***"]"#.into())));
-        assert_eq!(hidden("1", r#""hunter2hunter2""#).outcome, CallOutcome::Done("1".into()));
-        for end in [hidden("5432", "1"), hidden("1", "[5432]")] {
+    fn a_call_fails_if_its_result_or_state_has_a_secret() {
+        let end = hidden(r#""db""#, "[1]");
+        assert_eq!((end.outcome, end.state), (CallOutcome::Done(r#""db""#.into()), Some("[1]".into())));
+        for end in [hidden(r#""db:5432""#, "1"), hidden("1", r#"["hunter2hunter2"]"#), hidden("5432", "[5432]")] {
             assert!(matches!(end.outcome, CallOutcome::Failed { code: Failure::UNFIT, .. }), "{end:?}");
+            assert!(end.state.is_none_or(|state| state.as_bytes() == b"1"));
         }
     }
 

@@ -156,9 +156,7 @@ impl StepAnswers {
         if job.has_succeeded() {
             let output = output_of(reading, &job)?.unwrap_or_default();
             // The answer to a request says more about these than the bytes of their output do.
-            let is_masked =
-                |attempt: &AttemptRecord| matches!(&attempt.course, Course::Ended { end, .. } if end.masked.result);
-            let says_more = job.saved().is_some() || job.attempts.last().is_some_and(is_masked);
+            let says_more = job.saved().is_some() || job.has_masked_result();
             if output.bytes_omitted > 0 || (says_more && !with_view) {
                 return Ok(step);
             }

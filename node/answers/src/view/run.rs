@@ -1,7 +1,7 @@
 //! Shows a run with steps: how far each step is, and what the run waits for (I16).
 
 use quorla_api::{
-    JobId, JobState as Shown, JobView, MaskedPart, RunStepState, RunStepView,
+    JobState as Shown, JobView, RunStepState, RunStepView,
     limits::{ITEM_BYTES_MAX, RESULT_BYTES_MAX, RUN_DATA_BYTES_MAX, SOURCE_TASKS_MAX, STDIN_BYTES_MAX, STEP_ITEMS_MAX},
 };
 use quorla_ledger::{
@@ -13,12 +13,11 @@ use quorla_ledger::{
 use crate::{
     reading::Reading,
     result::ApiResult,
-    view::{add_warnings, files_warnings, masked, summary_of, waiting::paused_words},
+    view::{add_warnings, files_warnings, summary_of, waiting::paused_words},
 };
 
 /// How many steps a reason names.
 const NAMED_MAX: usize = 3;
-const MASKED: &str = "later steps get its result with *** in place of a secret; see quorla secret set --no-mask";
 
 /// Adds the steps to the view of a job, if it is a run that has some. `pauser` is the name of the user who paused it.
 pub(crate) fn complete(
@@ -39,9 +38,6 @@ pub(crate) fn complete(
         let is_earlier = job.as_ref().is_some_and(|job| job.submitted_ms < record.submitted_at.0);
         let reason = match is_left_out {
             true => Some("the run ended before it began".to_owned()),
-            false if passes_on_masked(reading, &plan, planned, job.as_ref().map(|job| job.id))? => {
-                Some(MASKED.to_owned())
-            }
             false if is_earlier => Some("its result is from an earlier run".to_owned()),
             false => why_no_job(run, &plan, planned, step),
         };
@@ -68,22 +64,6 @@ pub(crate) fn complete(
         shown.reason = cancelled.map(|step| format!("its step {} was cancelled", step.name));
     }
     Ok(())
-}
-
-/// Whether another step takes or tests the result of this one, and masking has changed that result.
-fn passes_on_masked(
-    reading: &Reading,
-    plan: &[PlannedStep],
-    step: &PlannedStep,
-    job: Option<JobId>,
-) -> ApiResult<bool> {
-    if step.output.as_ref().is_some_and(|output| output.is_masked) {
-        return Ok(true);
-    }
-    let is_tested = plan.iter().flat_map(|later| &later.condition).any(|condition| condition.step == step.name);
-    let Some(job) = job.filter(|_| is_tested) else { return Ok(false) };
-    let attempt = reading.ended(job)?.and_then(|mut record| record.attempts.pop());
-    Ok(attempt.is_some_and(|attempt| masked(&attempt).contains(&MaskedPart::Result)))
 }
 
 fn why_no_job(run: &RunProgress, plan: &[PlannedStep], planned: &PlannedStep, step: &StepProgress) -> Option<String> {
@@ -133,6 +113,10 @@ fn unusable(plan: &[PlannedStep], StepFault { source, flaw }: StepFault) -> Stri
             STDIN_BYTES_MAX >> 20,
             RUN_DATA_BYTES_MAX >> 20
         ),
+        Flaw::IsMasked => {
+            "has *** in place of a secret; if the value is not confidential: quorla secret set NAME --no-mask"
+                .to_owned()
+        }
     };
     format!("the result of {name} {why}")
 }

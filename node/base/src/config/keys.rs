@@ -110,7 +110,7 @@ pub const KEYS: &[Key] = &[
     key(
         "retention.files_bytes",
         "(half of the disk)",
-        "the bytes of file sets at which the oldest jobs with files expire",
+        "the bytes of file sets at which the oldest jobs with files and no retention expire",
     ),
     key("retention.output_bytes", "10GiB", "the bytes of saved output that the leader keeps"),
     key("retention.unused_files", "1h", "the time after its upload at which a file set expires that nothing names"),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -33,14 +32,13 @@ __all__ = [
     "value_limits",
 ]
 
-log = logging.getLogger("quorla")
-
 STDIN_BYTES_MAX = 1 << 20
 RESULT_BYTES_MAX = 64 << 10
 ESCAPED_BYTES_MAX = 896 << 10
 """Of a result and a state as JSON strings. With the rest of their request, they pass nginx's default limit of 1 MiB."""
 SETS_REFERRED_MAX = 256
 
+_LAYER_FIELDS = {"set", "under", "partial"}
 _FILE_BY_PATH = re.compile(r'\{"\$files":"[0-9a-f]{64}","path":"(?:[^"\\]|\\.)*"}')
 """A `File` that was named with `/`, as `dumps` writes it."""
 
@@ -119,15 +117,15 @@ def store_result(store: Store, text: str, room: int, state_bytes: int = 0) -> tu
 def given_files(
     store: Store, layers: Sequence[Mapping[str, Any]] | None, files_from: Sequence[Mapping[str, Any]] | None = None
 ) -> Files:
-    """The `files` of a call as one set. Where several have the same path, the last one counts."""
+    """The `files` of a call as one set. The last one with a path counts, but steps must not disagree (R165)."""
     steps = {step["layer"]: step for step in files_from or ()}
     removed = {layer: _removed(store, step["removed"]) for layer, step in steps.items()}
     if layers and len(layers) == 1 and not layers[0].get("under") and not removed.get(0):
-        return look_up(store, layers[0]["set"])
+        return _look_up(store, layers[0])
     draft = Draft(store)
     kept: dict[int, list[Entry]] = {}
     for position, layer in enumerate(layers or ()):
-        later = Draft(store).add(parse_path(layer.get("under") or ""), look_up(store, layer["set"]))
+        later = Draft(store).add(parse_path(layer.get("under") or ""), _look_up(store, layer))
         later.origins = [it for it in later.origins if not _is_removed(it.entry, position, steps, removed)]
         draft.cover(later)
         if position in steps:
@@ -136,10 +134,19 @@ def given_files(
                 lost = [entry for entry in entries if entry not in joined]
                 kept[earlier] = [entry for entry in entries if entry in joined]
                 if lost and earlier not in steps[position]["builds_on"]:
-                    message = "the steps %s and %s have saved different files, such as %s; the later one counts"
-                    log.warning(message, steps[earlier]["step"], steps[position]["step"], shown(lost[0].path))
+                    both = f"the steps {steps[earlier]['step']} and {steps[position]['step']}"
+                    raise _disagreement(f"{both} have saved different files, such as {shown(lost[0].path)}")
             kept[position] = [origin.entry for origin in later.origins if origin.entry.kind != DIRECTORY]
     return draft.upload()
+
+
+def _look_up(store: Store, layer: Mapping[str, Any]) -> Files:
+    return look_up(store, layer["set"], partial=layer.get("partial", False))
+
+
+def _disagreement(what: str) -> Refused:
+    hint = "Save them under other names, or give the later step `files_from` the earlier one."
+    return Refused(f"join the files of earlier steps: {what}", code="invalid_request", hint=hint)
 
 
 def _removed(store: Store, sets: Sequence[str]) -> dict[bytes, Entry]:
@@ -150,15 +157,15 @@ def _removed(store: Store, sets: Sequence[str]) -> dict[bytes, Entry]:
 def _is_removed(
     entry: Entry, position: int, steps: Mapping[int, Mapping[str, Any]], removed: Mapping[int, Mapping[bytes, Entry]]
 ) -> bool:
-    """R104: a file stays if its step has made it again afterwards, or has changed it beside the one that removed it."""
+    """R104: a file stays if its step has made it again afterwards. Raises Refused if it has changed it meanwhile."""
     own = steps.get(position)
     for layer, entries in removed.items():
         if entry.path not in entries or (own and layer in own["builds_on"]):
             continue
         if not own or position in steps[layer]["builds_on"] or entries[entry.path] == entry:
             return True
-        message = "the step %s has changed %s, although the step %s has removed it; it stays"
-        log.warning(message, own["step"], shown(entry.path), steps[layer]["step"])
+        changed = f"the step {own['step']} has changed {shown(entry.path)}"
+        raise _disagreement(f"{changed}, which {steps[layer]['step']} has removed")
     return False
 
 
@@ -175,7 +182,7 @@ def _with_content(store: Store, reference: str) -> str:
 def _layers(store: Store, files: Any) -> Iterator[dict[str, Any]]:
     if isinstance(files, (list, tuple)):
         for one in files:
-            is_json = isinstance(one, dict) and isinstance(one.get("set"), str) and set(one) <= {"set", "under"}
+            is_json = isinstance(one, dict) and isinstance(one.get("set"), str) and set(one) <= _LAYER_FIELDS
             yield from [one] if is_json else _layers(store, one)
     elif isinstance(files, Mapping):
         yield from ({"set": _reference(store, one), "under": os.fspath(under)} for under, one in files.items())

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import logging
 import os
 from collections.abc import Coroutine
 from typing import TYPE_CHECKING, Any, Callable, NamedTuple, TypeVar
@@ -56,9 +55,11 @@ class FileMethods:
         draft = Draft(self._store).add_source(path if content is None else {os.fspath(path): content})
         return as_file(draft.upload(), draft.origins[0].entry)
 
-    def get_files(self, reference: str) -> Files:
-        """Looks up `NAME`, `NAME@VERSION`, a digest, or `job:ID` for what a job has saved. Nothing is downloaded."""
-        return look_up(self._store, reference)
+    def get_files(self, reference: str, *, partial: bool = False) -> Files:
+        """Looks up `NAME`, `NAME@VERSION`, a digest, or `job:ID` for what a job has saved. Nothing is downloaded.
+        Raises Refused if that job, or a task of that array, has not succeeded, unless `partial` is set.
+        """
+        return look_up(self._store, reference, partial=partial)
 
     def files_names(self) -> dict[str, Files]:
         """All named sets, in their newest versions."""
@@ -103,20 +104,10 @@ class AsyncFileMethods:
     remove_files_name = _awaited(FileMethods.remove_files_name)
 
 
-def look_up(store: Store, reference: str) -> Files:
+def look_up(store: Store, reference: str, *, partial: bool = False) -> Files:
     """The set that a reference stands for now."""
-    found = store.ask("GET", f"/v1/files/{_segment(reference)}")
-    if shortfall := found.get("shortfall"):
-        logging.getLogger("quorla").warning("the files of %s may be incomplete: %s", reference, _why(shortfall))
-    return Files(found["digest"], store)
-
-
-def _why(shortfall: Any) -> str:
-    tasks, failed, warned = shortfall["tasks"], shortfall["not_succeeded"], shortfall["with_warnings"]
-    if not tasks:
-        return "the job has not succeeded" if failed else "the job has warnings about them"
-    told = f"{tasks - failed} of {tasks} tasks have succeeded in this array"
-    return f"{told}, {warned} with warnings, such as task {shortfall['first_with_warnings']}" if warned else told
+    query = "?partial=true" if partial else ""
+    return Files(store.ask("GET", f"/v1/files/{_segment(reference)}{query}")["digest"], store)
 
 
 def _named(name: str) -> str:

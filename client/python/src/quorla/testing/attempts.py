@@ -188,7 +188,7 @@ class Command:
             with tempfile.TemporaryDirectory(prefix="quorla-") as stage:
                 saving = Saving(directory, request.get("save", ()), Path(stage))
                 saved = {} if saving.is_empty else {".": Path(stage)}
-                why = f"there is no {saving.missing[0]!r} to save" if code == 0 and saving.missing else ""
+                why = saving.fault() if code == 0 else ""
                 code = CODES["failed"] if why else code if code >= 0 else SIGNALLED - code
                 return self._end(Exit(code, output, saved), why, saving.warnings())
 

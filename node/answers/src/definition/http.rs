@@ -3,8 +3,8 @@
 use quorla_api::{
     ApplyDefinition, ChangeDefinition, Definition, DefinitionApplied, DefinitionChange, DefinitionHistory,
     DefinitionPage, DefinitionReply, DefinitionRequest, DefinitionSummary, DefinitionView, DueTimes, ErrorBody,
-    ErrorCode, EventPublished, EventRange, EventsReplayed, JobId, JobRequest, KeptEventPage, KeptEventsQuery, Payload,
-    PublishEvent, ReadLevel, ReplayEvents, Reply, Request, RetryRun, StartRun, Submitted,
+    ErrorCode, EventPublished, EventRange, EventsReplayed, JobId, JobRequest, JsonText, KeptEventPage, KeptEventsQuery,
+    Payload, PublishEvent, ReadLevel, ReplayEvents, Reply, Request, RetryRun, StartRun, Submitted,
 };
 use quorla_node_http::{
     ask,
@@ -18,7 +18,7 @@ use quorla_node_http::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, de::IgnoredAny};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::{
     job_at::JobAt,
@@ -282,14 +282,14 @@ struct Rerun {
     /// A step that runs again even if it has succeeded, as do all steps that wait for it.
     from: Option<String>,
     /// Another input for everything that runs again.
-    input: Option<Value>,
+    input: Option<JsonText>,
 }
 
 async fn rerun(
     asked: RequestContext,
     (JobAt(of), Key(idempotency_key), OptionalJson(Rerun { from, input })): (JobAt, Key, OptionalJson<Rerun>),
 ) -> Answer<Accepted> {
-    let input = input.map(|input| input.to_string().into_bytes().into());
+    let input = input.map(|input| Payload::from(input.as_str()));
     let job_id = if of.is_array() { asked.front().draw_array() } else { asked.front().draw_job() };
     let retry = RetryRun { job_id, of, from, input, idempotency_key };
     ask_for!(asked, DefinitionRequest::Retry(retry), Started).map(Accepted)

@@ -11,7 +11,7 @@ import { platform } from "./platform.js";
 import { type TeamOptions, teamBody } from "./teams.js";
 import type * as api from "./types.js";
 import { encode } from "./values.js";
-import { parse, query, randomHex, route } from "./wire.js";
+import { parse, parseValue, query, randomHex, route } from "./wire.js";
 
 const SHORT_SECRET_CHARS = 8;
 
@@ -314,5 +314,5 @@ export function pairs(values: Record<string, string> = {}): string[] {
 }
 
 export function plain(value: unknown): unknown {
-  return value === undefined ? undefined : JSON.parse(encode(value, "input"));
+  return value === undefined ? undefined : parseValue(encode(value, "input"));
 }

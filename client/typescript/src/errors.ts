@@ -3,7 +3,7 @@
 import { type Duration, toMs } from "./amounts.js";
 import { sharedByCopies } from "./copies.js";
 import type { JobView } from "./types.js";
-import { toText } from "./wire.js";
+import { parseValue, toText } from "./wire.js";
 
 export interface Problem {
   code?: string;
@@ -125,7 +125,7 @@ for (const [name, kind] of Object.entries(KINDS)) sharedByCopies(kind, name);
 
 export function jsonOrText(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseValue(text);
   } catch {
     return text;
   }

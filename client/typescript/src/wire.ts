@@ -11,8 +11,12 @@ const encoder = new TextEncoder();
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
 const LARGE_FENCE = /[{,]"fence":\d{16}/;
+/** The slow reviver is needed only if a text has one. Digits in a string may match too. */
+const LONG_INTEGER = /(?:^|[\s:,[])-?\d{16}/;
 /** Objects whose keys users choose. */
 const OPEN = /^counted_resources|_schema$/;
+
+type Reviver = (key: string, part: unknown) => unknown;
 
 export function randomHex(bytes: number): string {
   return crypto.getRandomValues(new Uint8Array(bytes)).toHex();
@@ -46,9 +50,28 @@ function withFenceAsText(this: { fence: bigint }): object {
   return { ...this, fence: String(this.fence) };
 }
 
-/** Writes a request, with each `bigint` as an exact number. */
-export function stringify(body: unknown): string {
-  return JSON.stringify(body, (_, value) => (typeof value === "bigint" ? JSON.rawJSON(String(value)) : value));
+/** Reads the JSON of users. An integer that a `number` may round becomes a `bigint` (R157). */
+export function parseValue(text: string, revive?: Reviver): ReturnType<JSON["parse"]> {
+  if (!/\d{16}/.test(text) || !LONG_INTEGER.test(text)) return JSON.parse(text, revive);
+  return JSON.parse(text, (key, read, { source = "" } = {}) => {
+    const part = isUnsafe(read) && /^-?\d+$/.test(source) ? BigInt(source) : read;
+    return revive ? revive(key, part) : part;
+  });
+}
+
+/** Writes a request, or a value that `parseValue` has read. */
+export function stringify(body: unknown, replace?: Reviver): string {
+  return JSON.stringify(body, (key, part) => exact(replace ? replace(key, part) : part));
+}
+
+/** For `JSON.stringify`. A `bigint` keeps its digits. A `number` of that size gets an exponent, so it stays a `number`. */
+export function exact(part: unknown): unknown {
+  if (typeof part === "bigint") return JSON.rawJSON(String(part));
+  return isUnsafe(part) && Number.isFinite(part) ? JSON.rawJSON(part.toExponential()) : part;
+}
+
+function isUnsafe(part: unknown): part is number {
+  return typeof part === "number" && Math.abs(part) > Number.MAX_SAFE_INTEGER;
 }
 
 export function toBytes(content: Payload | Uint8Array): Uint8Array {

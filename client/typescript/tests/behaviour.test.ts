@@ -51,6 +51,11 @@ inBoth("a bad input or result names its path, and is not retried", async (cluste
   assert.deepEqual([input.failure?.retry, result.failure?.retry], [false, false]);
 });
 
+inBoth("an id of 18 digits passes exactly through inputs, steps, events and results", async (cluster) => {
+  const order = { id: 820982911946154508n };
+  assert.deepEqual(await (await cluster.run(functions.relay, order)).result(), [order, order, order]);
+});
+
 inBoth("attempts follow the policy", async (cluster) => {
   const rows: [string, CallOptions, string, number][] = [
     ["a!!", {}, "succeeded", 3],

@@ -129,6 +129,16 @@ export const busy = worker.function("busy", (_: null, job) =>
 
 worker.function("hang", (_: null, job) => once(job.signal, "abort").then(() => job.signal.throwIfAborted()));
 
+export const echo = worker.function("echo", (value: unknown) => value);
+
+export const relay = worker.function("relay", async (order: { id: bigint }, job) => {
+  const kept = await job.step("keep", (given) => given, { input: order });
+  await job.publish("relayed", kept, { key: order.id });
+  const event = await job.receive("relayed", { key: order.id });
+  await job.sleep("1ms");
+  return [kept, event, await job.call(echo, order)];
+});
+
 export const lossy = worker.function("lossy", { attempts: 3 }, () => ({ list: [new Map()] }));
 
 export const remember = worker.function("remember", async (word: string, job: Job<{ words: string[] }>) => {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { call, job, NotNow, OutcomeUnknown, Refused } from "quorla";
 import { toMs, toSize } from "../dist/amounts.js";
@@ -51,11 +52,37 @@ test("a value arrives as it was, or is refused", () => {
   fc.assert(
     fc.property(fc.json(), (json) => assert.deepEqual(read(encode(JSON.parse(json), "input")), JSON.parse(json))),
   );
-  for (const lost of [Number.NaN, 1n, new Set(), new Uint8Array(1), Promise.resolve(), () => 1, new Error("x")]) {
-    assert.throws(() => encode({ a: [lost] }, "input"), /^InvalidValue: input\.a\[0\]: /);
+  class Row {
+    id = 1;
   }
-  assert.throws(() => read('{"id":9007199254740993}'), /would round the number 9007199254740993/);
+  class Card extends Row {
+    #number = "4242";
+    last = this.#number.slice(-2);
+  }
+  class Total extends Row {
+    get cents() {
+      return this.id;
+    }
+  }
+  const builtIn = [Number.NaN, 1n, new Set(), new Uint8Array(1), Promise.resolve(), () => 1, new Error("x")];
+  const instances = [new Date("soon"), new Card(), new (class extends Total {})(), Object.create({ a: 1 }), Object(1)];
+  for (const lost of [...builtIn, ...instances])
+    assert.throws(() => encode({ a: [lost] }, "input"), /^InvalidValue: input\.a\[0\]: /);
+  const kept = [new Row(), Object.create(null), runInNewContext("({ a: {} })"), new Date(0), undefined];
+  assert.equal(encode(kept, "input"), '[{"id":1},{},{"a":{}},"1970-01-01T00:00:00.000Z",null]');
+  assert.deepEqual(read('[{"a":null,"$pydantic_unset":["a"]}]'), [{ a: null }]);
   assert.deepEqual(read('["9007199254740993",0.12345678901234567]'), ["9007199254740993", 0.123456789012345_66]);
+});
+
+test("a long integer arrives as a bigint, and a number of that size as a number", () => {
+  fc.assert(
+    fc.property(fc.bigInt(2n ** 53n, 10n ** 25n), (id) => {
+      const value = { id, ids: [-id], near: Number(id), text: ` ${id}`, safe: Number.MAX_SAFE_INTEGER };
+      assert.deepEqual(read(encode(value, "input")), value);
+      assert.equal(encode(read(`${id}`), "input"), `${id}`);
+    }),
+  );
+  assert.deepEqual(read('{ "id": 820982911946154500 }'), { id: 820982911946154500n });
 });
 
 test("durations and sizes are read as on the command line", () => {

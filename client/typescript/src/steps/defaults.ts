@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from "node:util";
 import { jsonOrText } from "../errors.js";
 import { Limit } from "../time.js";
 import type { RecordedStep, ReplayPage } from "../types.js";
-import { toText } from "../wire.js";
+import { parseValue, stringify, toText } from "../wire.js";
 import type { Step, Terms } from "./runner.js";
 
 export const DEFAULTS_STEP = "generated defaults";
@@ -43,7 +43,7 @@ export class Defaults {
     const own = records.filter(({ name }) => name === DEFAULTS_STEP);
     for (const { count, output } of own) {
       this.#count = Math.max(this.#count, count + 1);
-      for (const [path, value] of Object.entries(JSON.parse(toText(output ?? "{}")))) this.#generated.set(path, value);
+      for (const [path, value] of Object.entries(parseValue(toText(output ?? "{}")))) this.#generated.set(path, value);
     }
     return own.map(({ number }) => number);
   }
@@ -95,9 +95,9 @@ export class Defaults {
     const text = written(value);
     if (text === undefined || text.length > VALUE_CHARS_MAX || /^(null|true|false|""|\[\])$/.test(text)) return value;
     const isDate = value instanceof Date;
-    if (!isDate && !isDeepStrictEqual(value, JSON.parse(text))) return value;
+    if (!isDate && !isDeepStrictEqual(value, parseValue(text))) return value;
     if (!this.#generated.has(path)) {
-      this.#generated.set(path, JSON.parse(text));
+      this.#generated.set(path, parseValue(text));
       this.#unrecorded.push(path);
       return value;
     }
@@ -110,11 +110,11 @@ export class Defaults {
       const entry = (path: string) => [path, this.#generated.get(path)] as const;
       let bytes = 0;
       const beyond = this.#unrecorded.findIndex((path) => {
-        bytes += Buffer.byteLength(JSON.stringify(entry(path)));
+        bytes += Buffer.byteLength(stringify(entry(path)));
         return bytes > STEP_BYTES_MAX;
       });
       const some = this.#unrecorded.slice(0, beyond < 0 ? undefined : Math.max(beyond, 1));
-      const outcome = { done: JSON.stringify(Object.fromEntries(some.map(entry))) };
+      const outcome = { done: stringify(Object.fromEntries(some.map(entry))) };
       const step = { name: DEFAULTS_STEP, count: this.#count++, input: "null", fingerprint: DEFAULTS_STEP };
       await this.post("steps/local", { ...step, outcome });
       this.#unrecorded.splice(0, some.length);
@@ -128,7 +128,7 @@ export class Defaults {
     if (typeof recorded !== "string") return;
     const was = jsonOrText(recorded);
     const reduced = this.#withoutAdditions(jsonOrText(text), was);
-    if (!isDeepStrictEqual(reduced, was)) this.#reduced.set(text, JSON.stringify(reduced));
+    if (!isDeepStrictEqual(reduced, was)) this.#reduced.set(text, stringify(reduced));
     else if (terms.job) terms.job.stdin = recorded;
     else terms.input = recorded;
   }
@@ -164,7 +164,7 @@ function changed<T extends object>(original: T, copy: T): T {
 
 function written(value: unknown): string | undefined {
   try {
-    return JSON.stringify(value);
+    return stringify(value);
   } catch {
     return undefined;
   }

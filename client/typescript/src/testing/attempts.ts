@@ -7,7 +7,7 @@ import type { Link } from "../link.js";
 import { type End, localEnd } from "../steps/failures.js";
 import type { Send } from "../steps/writes.js";
 import type { Call, Payload } from "../types.js";
-import { RESULT_BYTES_MAX, toBytes } from "../wire.js";
+import { parseValue, RESULT_BYTES_MAX, toBytes } from "../wire.js";
 import { Execution } from "../worker/execution.js";
 import { type Offer, type Offers, offerCalled } from "../worker/offer.js";
 import { Command } from "./command.js";
@@ -94,7 +94,7 @@ export class Attempts {
   /** The end of a `job.step`, if the test has faked it. */
   localFake(step: JobRecord): Promise<End> | undefined {
     const fake = this.#fake(step);
-    return fake && localEnd(() => fake.next(JSON.parse(step.stdin)));
+    return fake && localEnd(() => fake.next(parseValue(step.stdin)));
   }
 
   /** The answer that the test has prepared. */

@@ -10,7 +10,7 @@ import { UNDO_GRACE_MS } from "../steps/runner.js";
 import { scope } from "../steps/scope.js";
 import { Changes, within } from "../time.js";
 import type * as api from "../types.js";
-import { toText } from "../wire.js";
+import { parseValue, stringify, toText } from "../wire.js";
 import { offerCalled } from "../worker/offer.js";
 import type { Attempts } from "./attempts.js";
 import { KeptEvents } from "./events.js";
@@ -159,9 +159,9 @@ export class Node {
       this.callOff(job, "failed", "the result of its step is too large for an undo");
     const bytes = job.outcome ? undefined : output?.bytes;
     if (job.function) {
-      const read = (part: string) => (step.hasValues ? JSON.parse(part || "null") : part);
+      const read = (part: string) => (step.hasValues ? parseValue(part || "null") : part);
       const result = bytes === undefined ? null : read(toText(bytes));
-      job.request.stdin = JSON.stringify({ input: read(step.stdin), result });
+      job.request.stdin = stringify({ input: read(step.stdin), result });
     } else job.request.stdin = bytes;
   }
 

@@ -7,7 +7,7 @@ import { DEFAULTS_STEP } from "../steps/defaults.js";
 import { doneOf, type End } from "../steps/failures.js";
 import { stepKey } from "../steps/journal.js";
 import type * as api from "../types.js";
-import { toBytes, toText } from "../wire.js";
+import { parseValue, stringify, toBytes, toText } from "../wire.js";
 import { ModelError, type ModelRequest } from "./models.js";
 import type { Node } from "./node.js";
 import type { JobRecord } from "./record.js";
@@ -195,23 +195,23 @@ export class Recording {
   /** The recorded answer to a request to a model. `identity` gives what is compared. Throws `ModelError`. */
   model(body: ModelRequest, identity: (body: object) => object): object {
     const change = (path: string, step: Exported) =>
-      firstDifference(path, identity(valueIn(step.input)), identity(body));
+      firstDifference(path, identity(bodyIn(step.input)), identity(body));
     const asked = this.recorded.steps.filter((step) => step.function === MODEL_FUNCTION);
     const unused = asked.filter((step) => this.#unused.includes(step) && hasResponse(step));
     const found =
       unused.find((step) => !change("", step)) ??
       // The prompt of a private or very large request is not recorded.
-      unused.find((step) => valueIn(step.input).not_recorded);
+      unused.find((step) => bodyIn(step.input).not_recorded);
     const next = found ?? unused[0];
     const where = [...this.where, `request ${(next ? asked.indexOf(next) : asked.length) + 1} to a model`];
     if (found) this.#unused.splice(this.#unused.indexOf(found), 1);
     else if (next) this.replay.differs(where, change("request", next) ?? "");
     else this.#isNew(where, "the export has no such request");
     if (found?.failure) {
-      const { status, error } = valueIn(found.failure.details);
+      const { status, error } = bodyIn(found.failure.details);
       throw new ModelError(status, error.message, error.code);
     }
-    const answer = valueIn(found?.result);
+    const answer = bodyIn(found?.result);
     if (answer?.not_recorded)
       this.replay.differs(where, "its answer was not recorded, because the models were private");
     if (this.replay.isOver) throw new ModelError(409, "the replay has ended", "step_differs");
@@ -321,6 +321,11 @@ function hasResponse({ state, failure }: Exported): boolean {
 }
 
 function valueIn(payload?: api.Payload | null) {
+  return parseValue(toText(payload || "null"));
+}
+
+/** A request to a model or its answer, as the clients of models read it. */
+function bodyIn(payload?: api.Payload | null) {
   return JSON.parse(toText(payload || "null"));
 }
 
@@ -363,7 +368,7 @@ function firstDifference(path: string, was: unknown, now: unknown): string | und
     }
     return undefined;
   }
-  const [before, after] = [JSON.stringify(was) ?? "missing", JSON.stringify(now) ?? "missing"];
+  const [before, after] = [stringify(was) ?? "missing", stringify(now) ?? "missing"];
   if (before === after) return undefined;
   let alike = 0;
   while (before[alike] === after[alike]) alike++;

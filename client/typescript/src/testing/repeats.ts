@@ -2,6 +2,7 @@
 
 import { invalid, Refused } from "../errors.js";
 import type * as api from "../types.js";
+import { stringify } from "../wire.js";
 import type { Node } from "./node.js";
 import { type EarlierSteps, JobRecord, type Slot } from "./record.js";
 
@@ -20,7 +21,7 @@ export function retry(node: Node, job: JobRecord, { from, input }: Changes): api
   next.earlier = job.stepsLeftBehind();
   next.undoes = job.failedToUndo;
   if (input != null) {
-    next.request.stdin = job.function || typeof input !== "string" ? JSON.stringify(input) : input;
+    next.request.stdin = job.function || typeof input !== "string" ? stringify(input) : input;
     next.request.large_input = undefined;
   }
   if (!job.parent) {

@@ -3,6 +3,7 @@
 import { invalid } from "../errors.js";
 import { isName } from "../steps/names.js";
 import type { FunctionDefaults, JobRequest } from "../types.js";
+import { parseValue, stringify } from "../wire.js";
 import { isCleanUp, type JobRecord, unsupported } from "./record.js";
 
 const ATTEMPTS_MAX = 100;
@@ -94,7 +95,7 @@ export function isSandboxed(request: JobRequest): boolean {
 export function identity(job: JobRecord, input = (_: string, part: unknown) => part): Record<string, string> {
   const parts: Record<string, unknown> = {
     function: job.function,
-    input: job.hasValues ? JSON.parse(job.stdin || "null", input) : job.request.stdin,
+    input: job.hasValues ? parseValue(job.stdin || "null", input) : job.request.stdin,
     key: job.key,
     kind: job.kind,
     answers: job.question?.answers?.toSorted(),
@@ -102,7 +103,7 @@ export function identity(job: JobRecord, input = (_: string, part: unknown) => p
     event: job.question?.event,
   };
   for (const name of NAMES) if (FIELDS[name] === "term") parts[name] = job.request[name];
-  return Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, JSON.stringify(part ?? null, sorted)]));
+  return Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, stringify(part ?? null, sorted)]));
 }
 
 /** Equal for jobs that share a cached result. A `File` counts by its path and content (R72). */

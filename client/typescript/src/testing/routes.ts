@@ -4,7 +4,7 @@ import type { EventSourceMessage } from "eventsource-parser";
 import { Refused } from "../errors.js";
 import type { Abortable, Asking, Link, OpenAiSettings } from "../link.js";
 import { abortable } from "../time.js";
-import { concat, stringify, toPayload } from "../wire.js";
+import { concat, parseValue, stringify, toPayload } from "../wire.js";
 import type { Node } from "./node.js";
 import { type JobRecord, unsupported } from "./record.js";
 import { type Changes, retry } from "./repeats.js";
@@ -47,7 +47,7 @@ export class MemoryLink implements Link {
     signal?.throwIfAborted();
     const words = path.replace(/\?.*/, "").split("/").slice(2).map(decodeURIComponent);
     const [noun = "", name = "", ...rest] = words;
-    const asked = body instanceof Uint8Array ? body : JSON.parse(stringify(body ?? null));
+    const asked = body instanceof Uint8Array ? body : parseValue(stringify(body ?? null));
     if (noun.startsWith("file")) return this.node.sets.ask(method, words, asked) as T;
     const repeated = key && this.#answered.get(key);
     if (repeated) return (noun === "jobs" ? { ...repeated, existing: true } : repeated) as T;

@@ -9,6 +9,7 @@ import { type Arguments, type Called, type CallOptions, call } from "../options.
 import { DEFAULTS_STEP } from "../steps/defaults.js";
 import type { JobState, JobView, StepKind } from "../types.js";
 import type { Received } from "../values.js";
+import { parseValue } from "../wire.js";
 import { isCleanUp } from "./record.js";
 
 /** The condition that the test waits for does not come true. */
@@ -136,7 +137,7 @@ export class Run<R = unknown> {
     const view = (await this.wait()).#view;
     if (view.state !== "succeeded") throw new JobNotSucceeded(view);
     if (view.function || this.#kind === "local") return this.#client.result(view.id) as R;
-    if (view.question?.event) return JSON.parse(view.question.answer ?? "null");
+    if (view.question?.event) return parseValue(view.question.answer ?? "null");
     return (this.#isQuestion ? view.question?.answer : this.output()) as R;
   }
 

@@ -147,6 +147,9 @@ def test_an_export_is_replayed_with_its_generated_defaults_and_with_new_ones(
 class Charge(pydantic.BaseModel):
     amount: int
     id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+
+
+class Account(Charge):
     secret: pydantic.SecretStr = pydantic.Field(default_factory=lambda: pydantic.SecretStr("kept"))
 
 
@@ -154,7 +157,7 @@ def cashier(client: Optional[quorla.Client], seen: list[str]) -> quorla.Worker:
     worker = quorla.Worker(client)
 
     @worker.function
-    async def order(given: Charge, job: quorla.AsyncJob) -> list[str]:
+    async def order(given: Account, job: quorla.AsyncJob) -> list[str]:
         made = Charge(amount=1)
         await asyncio.gather(job.call(charge, made), job.call(charge, made, name="again"))
         await job.call(charge, {"amount": 2})  # type: ignore[arg-type]

@@ -172,7 +172,7 @@ def test_nested_values_come_back_with_and_without_a_hint_and_other_json_is_refus
         assert_same(loads(dumps(value, hint), hint), value)
         assert_same(recorded(record(value, lambda: None), lambda: None), value)
         done = f'{{"input":null,"result":{record(value, lambda: None)}}}'.encode()
-        assert json.loads(plain_done(done))["result"] == encode(value)
+        assert loads(plain_done(done))["result"] == encode(value)
         jsonschema.Draft202012Validator(schema(hint)).validate(encode(value, hint))
         other = nested(draw, draw.randrange(3))[1]
         for convert, given in ((encode, other), (decode, encode(other))):

@@ -243,7 +243,7 @@ class Steps:
     async def _publish(self, event: str, value: Any, key: EventKey | None) -> EventPublished:
         await self._runner.defaults.record()
         content = [event, value] if key is None else [event, value, key_text(key)]
-        digest = hashlib.sha256(values.dumps(content).encode()).hexdigest()
+        digest = hashlib.sha256(values.describe(content).encode()).hexdigest()
         count = self._published[digest] = self._published.get(digest, -1) + 1
         await self._runner.order.journal.commit()
         client = AsyncClient.over(self._runner.link)

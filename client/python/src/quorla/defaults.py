@@ -19,7 +19,9 @@ from quorla.errors import Refused
 from quorla.payload import is_plain, to_bytes, to_json
 from quorla.replay import Record, digest
 from quorla.step import Step
+from quorla.values.digits import read_exactly, write_exactly
 from quorla.values.fields import Field, fields, has_factories, parent_of
+from quorla.values.unset import UNSET, unmarked, unset_in
 
 STEP_NAME = "generated defaults"
 STEP_BYTES_MAX = 48 * 1024
@@ -83,7 +85,7 @@ class Defaults:
             await self._record()
             if step.generated:
                 self._use_adopted(step)
-            if compares and (self._search(step) or step.generated):
+            if compares and (self._search(step) or step.generated or UNSET in (step.text or "")):
                 self._compare(step, await self._input(record["number"]) if record else exported)
 
     async def record(self) -> None:
@@ -115,7 +117,7 @@ class Defaults:
         return f"{source} {self._sources[source]}"
 
     def _filled(self, value: Any, text: bytes, load: Callable[[str | bytes], Any], source: str) -> Any:
-        given = json.loads(text)
+        given = read_exactly(text)
         missing = [field for field in fields(value, values.encode(value), given) if field.is_generated]
         found: dict[str, tuple[Field, dict[Any, Any]]] = {}
         for field in missing:
@@ -131,8 +133,9 @@ class Defaults:
             return value
         for key, (field, parent) in found.items():
             parent[field.path[-1]] = self._generated.get(key, field.plain)
+            parent[UNSET] = [*unset_in(parent), field.name]
         # It is read again, so that validators see the recorded values.
-        value = load(to_json(given))
+        value = load(write_exactly(given))
         for key, (field, _) in found.items():
             if key not in self._generated:
                 self._generated[key] = field.plain
@@ -203,11 +206,13 @@ class Defaults:
             return now
         if "$files" in now and all(now.get(key) == was.get(key) for key in ("$files", "path")):
             return was  # The size and content of a file are added when it is sent.
-        return {
+        kept = {
             key: self._without_additions(item, was.get(key))
-            for key, item in now.items()
+            for key, item in unmarked(now).items()
             if key in was or (key, _canonical(item)) not in self._defaults
         }
+        # New fields are unset too, and a record of 0.4 names none.
+        return {**kept, UNSET: was[UNSET]} if UNSET in was else kept
 
 
 def _adoptions(generated: list[Field], was: Any, now: Any) -> Iterator[tuple[Field, Any, Any]]:

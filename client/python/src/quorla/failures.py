@@ -67,7 +67,7 @@ def _shape(error: BaseException) -> dict[str, Any]:
     try:
         shape["retry_after_ms"] = None if failure.retry_after is None else to_ms(failure.retry_after)
         if failure.details is not None:
-            details = values.dumps(failure.details, Any, "details")
+            details = values.describe(failure.details, "details")
             if len(details.encode()) > DETAILS_BYTES_MAX:
                 raise ValueError(f"{len(details.encode())} bytes, and the limit is {DETAILS_BYTES_MAX}")
             shape["details"] = details

@@ -18,6 +18,7 @@ from quorla.offer import Called, offer_of
 from quorla.payload import cut, to_json
 from quorla.replay import StepPosition, digest
 from quorla.values.fields import UNKNOWN, Field, fields, has_factories, parent_of
+from quorla.values.unset import UNSET, all_unmarked
 
 if TYPE_CHECKING:
     from quorla.order import Wait
@@ -109,11 +110,12 @@ class Step:
                 given, value = value, values.loads(text, hint)
         self.value = value
         if has_factories(value):
-            plain = json.loads(text)
-            found = (field for field in fields(value, plain, given) if field.is_generated)
+            found = (field for field in fields(value, json.loads(text), given) if field.is_generated)
             self.generated = [field for field in found if not isinstance(field.plain, (list, dict))]
-        if self.generated:
-            # A later attempt must recognise the step, although it has generated other values.
+        if self.generated or UNSET in text:
+            # A later attempt must recognise the step, although it has generated other values. Records of 0.4 don't
+            # name unset fields.
+            plain = all_unmarked(json.loads(text))
             for field in self.generated:
                 (parent_of(plain, field.path) or {})[field.path[-1]] = None
             self.text = to_json(plain)
@@ -153,7 +155,7 @@ class Step:
         question["within_ms"] = None if within is None else round(to_seconds(within) * 1000)
         job: dict[str, Any] = {"command": [text]}
         if details is not None:
-            job["stdin"] = details if isinstance(details, str) else values.dumps(details, Any, "details")
+            job["stdin"] = details if isinstance(details, str) else values.describe(details, "details")
         return cls(question_name(text), {"job": job, "question": question}).written_from(details)
 
     @classmethod
@@ -161,7 +163,7 @@ class Step:
         """A wait for an event."""
         if otherwise is not NO_DEFAULT and within is None:
             raise TypeError("otherwise is the result after the time `within`, which is missing")
-        default = None if otherwise is NO_DEFAULT else values.dumps(otherwise, Any, "otherwise")
+        default = None if otherwise is NO_DEFAULT else values.describe(otherwise, "otherwise")
         topic = {"name": event, "key": key_text(key)}
         question: dict[str, Any] = {"answers": [], "answered_by": [], "otherwise": default, "event": topic}
         return cls.of_question(f"receive {event}", None, within, question)
@@ -176,7 +178,7 @@ class Step:
         if not _NAME.fullmatch(letters) or len(name.encode()) > NAME_BYTES_MAX:
             allowed = f"letters, digits, spaces and . _ - / :, in at most {NAME_BYTES_MAX} bytes"
             raise ValueError(f"{name!r} is no name of a step: it may have {allowed}")
-        written = [_argument(one) for one in arguments] or ["null"]
+        written = [_argument(one, is_sent=undo is not None) for one in arguments] or ["null"]
         given = written[0] if len(written) == 1 else f"[{','.join(written)}]"
         value = arguments[0] if len(arguments) == 1 else arguments
         if undo is not None:
@@ -207,12 +209,14 @@ def question_name(text: str) -> str:
     return cut("".join(one if _NAME.match(one) else "-" for one in asked), NAME_BYTES_MAX - len(mark)) + mark
 
 
-def _argument(value: Any) -> str:
+def _argument(value: Any, *, is_sent: bool) -> str:
+    """An argument is only compared, unless it is sent to an undo."""
     try:
-        return values.dumps(value)
+        described = values.describe(value)
     except values.InvalidValue:
         # Such as a connection: the work can use it, and it is not compared.
         return "null"
+    return values.dumps(value, Any, "input") if is_sent else described
 
 
 def _undo(undo: Undo, step: dict[str, Any]) -> dict[str, Any]:

@@ -23,6 +23,7 @@ from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.prebuilt import InjectedState, ToolNode, tools_condition
 from langgraph.runtime import get_runtime
 from langgraph.types import Command, interrupt
+from pydantic import SecretStr
 
 from quorla import AsyncJob, Job
 from quorla.frameworks.langgraph import durable
@@ -357,6 +358,8 @@ def test_the_values_of_a_command_keep_their_types_or_are_refused() -> None:
     assert in_memory(run, ToolCall("fill"), "Done")[0].result
     cart.append(Local())
     assert "Define it at the top level" in refusal(in_memory(run, ToolCall("fill"), "Done")[0].wait())
+    cart[-1] = SecretStr("hunter2")
+    assert "never stored" in refusal(in_memory(run, ToolCall("fill"), "Done")[0].wait())
 
 
 @BOTH

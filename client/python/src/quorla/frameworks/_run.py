@@ -429,5 +429,5 @@ def _snapshot(context: object) -> dict[str, str]:
     for name, value in [(str(name), value) for name, value in list(fields.items())]:
         if not name.startswith("_") and not isinstance(getattr(type(context), name, None), cached_property):
             with suppress(values.InvalidValue, RuntimeError):  # Another tool may be changing it in a thread.
-                texts[name] = values.dumps(value)
+                texts[name] = values.describe(value)
     return texts

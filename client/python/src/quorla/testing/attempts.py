@@ -101,7 +101,7 @@ class Attempts:
         if fake is None:
             return None
         try:
-            return {"outcome": {"done": values.record(await fake.awaited(json.loads(step.stdin)), fake.plain)}}
+            return {"outcome": {"done": values.record(await fake.awaited(values.loads(step.stdin)), fake.plain)}}
         except Exception as error:
             return failures.failed(error)
 

@@ -56,7 +56,7 @@ def _split(said: Any) -> tuple[str | None, list[ToolCall]]:
     calls = said if isinstance(said, list) else [said]
     if calls and all(isinstance(call, ToolCall) for call in calls):
         return None, calls
-    return said if isinstance(said, str) else values.dumps(said), []
+    return said if isinstance(said, str) else values.describe(said), []
 
 
 def _id(prefix: str) -> str:
@@ -75,7 +75,7 @@ def _completion(body: Json, said: Any) -> Json:
     text, calls = _split(said)
     message: Json = {"role": "assistant", "content": text}
     if calls:
-        functions = [{"name": call.name, "arguments": values.dumps(call.arguments)} for call in calls]
+        functions = [{"name": call.name, "arguments": values.describe(call.arguments)} for call in calls]
         message["tool_calls"] = [{"id": _id("call_"), "type": "function", "function": one} for one in functions]
     choice = {"index": 0, "message": message, "finish_reason": "tool_calls" if calls else "stop"}
     asked, answered = _tokens(body, text)
@@ -112,7 +112,12 @@ def _response(body: Json, said: Any) -> Json:
     text, calls = _split(said)
     content: list[Json] = [{"type": "output_text", "text": text, "annotations": []}]
     items: list[Json] = [
-        {"type": "function_call", "call_id": _id("call_"), "name": call.name, "arguments": values.dumps(call.arguments)}
+        {
+            "type": "function_call",
+            "call_id": _id("call_"),
+            "name": call.name,
+            "arguments": values.describe(call.arguments),
+        }
         for call in calls
     ]
     items = items or [{"type": "message", "role": "assistant", "content": content}]
@@ -164,7 +169,12 @@ def _response_events(_: Json, response: Json) -> Iterator[Json]:
 def _message(body: Json, said: Any) -> Json:
     text, calls = _split(said)
     uses = [
-        {"type": "tool_use", "id": _id("toolu_"), "name": call.name, "input": json.loads(values.dumps(call.arguments))}
+        {
+            "type": "tool_use",
+            "id": _id("toolu_"),
+            "name": call.name,
+            "input": json.loads(values.describe(call.arguments)),
+        }
         for call in calls
     ]
     asked, answered = _tokens(body, text)

@@ -19,6 +19,7 @@ from quorla.replay import StepPosition
 from quorla.testing.models import ModelError
 from quorla.testing.record import CLEAN_UP, Json, Record
 from quorla.testing.repeats import label
+from quorla.values.unset import all_unmarked
 from quorla.views import ENDED
 
 if TYPE_CHECKING:
@@ -294,7 +295,7 @@ def _has_response(request: Json) -> bool:
 
 
 def _value(payload: Any) -> Any:
-    return json.loads(to_bytes(payload or "null"))
+    return all_unmarked(json.loads(to_bytes(payload or "null")))
 
 
 def _ending(state: str, failure: Json | None) -> tuple[object, str]:

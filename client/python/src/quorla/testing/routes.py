@@ -24,6 +24,7 @@ from quorla.testing.steps import Steps
 from quorla.threads import in_thread, running_loop, spare_loop
 from quorla.timers import own_timers
 from quorla.transport import Transport
+from quorla.values.unset import all_unmarked
 
 T = TypeVar("T")
 
@@ -71,7 +72,7 @@ class MemoryLink(Link):
         else:
             query = dict(parse_qsl(path.partition("?")[2], keep_blank_values=True))
             self._answered[key] = self._node.publish({"name": name, "key": query.get("key")}, body or "null")
-            self.events.append((name, asked))
+            self.events.append((name, all_unmarked(asked)))
         return self._answered[key]
 
     async def messages(self, path: str, last: str | None = None) -> AsyncGenerator[Message, None]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from decimal import Decimal
@@ -19,7 +18,7 @@ from quorla.files.large import read_result
 from quorla.offer import Called, Offer, offer_called
 from quorla.payload import to_bytes
 from quorla.testing.record import CLEAN_UP
-from quorla.values import recorded
+from quorla.values import loads, recorded
 from quorla.views import ENDED, Attempt, Output
 
 if TYPE_CHECKING:
@@ -116,7 +115,7 @@ class Run:
             offer = offer_called(self._cluster._offers, view["function"])
             return self._client.result(self.id, offer.function if offer else "")
         if view["question"] and view["question"].get("event"):
-            return json.loads(view["question"]["answer"])
+            return loads(view["question"]["answer"])
         return view["question"]["answer"] if view["question"] else self.output
 
     @property

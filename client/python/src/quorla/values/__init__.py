@@ -1,7 +1,7 @@
 """Converts values to JSON and back as their type hints say, and describes hints as JSON Schemas."""
 
 from quorla.values.codec import InvalidValue
-from quorla.values.convert import Done, decode, dumps, encode, loads, schema
+from quorla.values.convert import Done, decode, describe, dumps, encode, loads, schema
 from quorla.values.hints import Hints, hints_of, signature_of
 from quorla.values.tagged import is_recorded_as_text, plain_done, record, recorded
 
@@ -10,6 +10,7 @@ __all__ = [
     "Hints",
     "InvalidValue",
     "decode",
+    "describe",
     "dumps",
     "encode",
     "hints_of",

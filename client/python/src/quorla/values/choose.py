@@ -14,9 +14,11 @@ from quorla.files.references import reference_or_dict
 from quorla.values import scalars
 from quorla.values.codec import Codec, Definitions, Mismatch, Schema
 from quorla.values.containers import Either, Items, Row, Table
+from quorla.values.digits import LongNumber
 from quorla.values.hints import field_hints, substitute
 from quorla.values.models import Model, is_constraint, is_model
-from quorla.values.records import Dataclass, Keyed, fields_of, qualifier
+from quorla.values.records import Dataclass, Keyed, check_rebuilt, fields_of, qualifier
+from quorla.values.unset import UNSET
 
 CODECS_MAX = 8192
 """Hints whose codecs are remembered."""
@@ -48,7 +50,9 @@ class Anything(Codec):
         if is_model(kind):
             return codec_of(kind).encode(value)
         if dataclasses.is_dataclass(kind):
-            return self._table.encode(fields_of(value))
+            plain = self._table.encode(fields_of(value))
+            check_rebuilt(value)
+            return plain
         if isinstance(value, abc.Mapping):
             return self._table.encode(value)
         if isinstance(value, (list, tuple, set, frozenset, collections.deque)):
@@ -60,7 +64,9 @@ class Anything(Codec):
 
     def decode(self, plain: Any) -> Any:
         if isinstance(plain, dict):
-            return reference_or_dict({key: self.decode(item) for key, item in plain.items()})
+            return reference_or_dict({key: self.decode(item) for key, item in plain.items() if key != UNSET})
+        if type(plain) is LongNumber:
+            return float(plain)
         return [self.decode(item) for item in plain] if isinstance(plain, list) else plain
 
     def schema(self, definitions: Definitions) -> Schema:
@@ -110,7 +116,7 @@ def _choose(hint: Any) -> Codec:  # noqa: PLR0911
     if hint is None or getattr(hint, "_name", None) in ("NoReturn", "Never"):
         return scalars.NONE
     if kind is Annotated and any(map(is_constraint, arguments[1:])):
-        return Model(hint)
+        return Model(hint, ANYTHING)
     if kind is Annotated or qualifier(hint):
         return codec_of(arguments[0])
     if kind is Union or kind is getattr(types, "UnionType", Union):
@@ -142,7 +148,7 @@ def _of_class(hint: Any, kind: Any, arguments: tuple[Any, ...]) -> Codec | None:
     if scalar := scalars.of_class(kind, ANYTHING):
         return scalar
     if is_model(kind):
-        return Model(hint)
+        return Model(hint, ANYTHING)
     if hasattr(kind, "__dataclass_fields__"):
         return Dataclass(kind, arguments, codec_of)
     if hasattr(kind, "__required_keys__"):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextvars
+import enum
 import json
 import reprlib
 from abc import ABC, abstractmethod
@@ -29,6 +31,20 @@ class Mismatch(Exception):
         return InvalidValue(f"{name}{''.join(parts)}: {self.why}")
 
 
+class Purpose(enum.Enum):
+    """What a value is written for."""
+
+    DESCRIBE = enum.auto()
+    """People read the JSON, or it is compared. The value is not made from it again."""
+    SEND = enum.auto()
+    """The value must arrive unchanged, except that parts without a type arrive as plain JSON."""
+    RECORD = enum.auto()
+    """The result of a `job.step`, of which all parts must come back."""
+
+
+purpose: contextvars.ContextVar[Purpose] = contextvars.ContextVar("purpose", default=Purpose.DESCRIBE)
+
+
 class Definitions:
     """The `$defs` of a schema that is being built."""
 
@@ -36,6 +52,7 @@ class Definitions:
         self.schemas: dict[str, Schema] = {}
         self.has_any = False
         """Whether the hint leaves the type of some part open."""
+        self.has_decimals = False
         self._names: dict[object, str] = {}
 
     def refer(self, owner: object, name: str, describe: Callable[[], Schema]) -> Schema:

@@ -10,6 +10,8 @@ from typing import Any, Callable
 
 from quorla.values.codec import Codec, Definitions, Mismatch, Schema, at, each, sort_set
 from quorla.values.scalars import NONE
+from quorla.values.unchanged import is_same
+from quorla.values.unset import all_unmarked, unmarked
 
 
 class Items(Codec):
@@ -86,7 +88,7 @@ class Table(Codec):
     def decode(self, plain: Any) -> Any:
         if not isinstance(plain, dict):
             raise self.refuse(plain)
-        return self._build(self._convert(plain, self._read_key, self._item.decode))
+        return self._build(self._convert(unmarked(plain), self._read_key, self._item.decode))
 
     def schema(self, definitions: Definitions) -> Schema:
         # Only checks the hint of the keys.
@@ -126,33 +128,45 @@ class Either(Codec):
     def encode(self, value: Any) -> Any:
         if value is None and NONE in self._members:
             return None
-        forms = [plain for _, plain in self._fitting("encode", value)]
+        forms = self._fitting("encode", value)
         if self._is_optional:
-            return forms[0]
-        decoded = [self.decode(plain) for plain in forms]
-        for plain, back in zip(forms, decoded):
+            return forms[0][1]
+        readings = [self._reading(plain) for _, plain in forms]
+        intact = [
+            (plain, back)
+            for (writer, plain), (reader, back) in zip(forms, readings)
+            if reader is writer or is_same(writer.decode(plain), back)
+        ]
+        for plain, back in intact:
             if type(back) is type(value):
                 return plain
-        if decoded[0] == value or isinstance(value, (dict, list, tuple)):
-            return forms[0]
-        why = f"{reprlib.repr(value)} would arrive as {type(decoded[0]).__name__}, which has the same JSON"
+        if intact and (intact[0][1] == value or isinstance(value, (dict, list, tuple))):
+            return intact[0][0]
+        back = readings[0][1]
+        arrives = f"another {type(back).__name__}" if type(back) is type(value) else type(back).__name__
+        why = f"{reprlib.repr(value)} would arrive as {arrives}, which has the same JSON"
         raise Mismatch(f"{why}; use classes with a Literal field that tells the members of the union apart")
 
     def decode(self, plain: Any) -> Any:
         if plain is None and NONE in self._members:
             return None
-        fitting = self._fitting("decode", plain)
-        if len(fitting) > 1:
-            # A member that neither drops nor adds anything is the one that wrote it.
-            for member, value in fitting:
-                with contextlib.suppress(Mismatch):
-                    written = member.encode(value)
-                    if written == plain and type(written) is type(plain):
-                        return value
-        return fitting[0][1]
+        return self._reading(plain)[1]
 
     def schema(self, definitions: Definitions) -> Schema:
         return {"anyOf": [member.schema(definitions) for member in self._members]}
+
+    def _reading(self, plain: Any) -> tuple[Codec, Any]:
+        """The member that reads this JSON, and its value."""
+        fitting = self._fitting("decode", plain)
+        if len(fitting) > 1:
+            plain = all_unmarked(plain)
+            # A member that neither drops nor adds anything is the one that wrote it.
+            for member, value in fitting:
+                with contextlib.suppress(Mismatch):
+                    written = all_unmarked(member.encode(value))
+                    if written == plain and type(written) is type(plain):
+                        return member, value
+        return fitting[0]
 
     def _fitting(self, direction: str, value: Any) -> list[tuple[Codec, Any]]:
         fitting, mismatches = [], []

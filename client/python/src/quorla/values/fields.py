@@ -1,19 +1,39 @@
-"""Finds the fields with defaults in a value, and their places in its JSON."""
+"""Finds the parts of a value, above all the fields with defaults, and their places in its JSON."""
 
 from __future__ import annotations
 
 import collections
 import dataclasses
+import functools
 from collections.abc import Iterator, Mapping
-from typing import Any, Callable, NamedTuple, Union
+from typing import Any, Callable, NamedTuple, Optional, Union
 
 from quorla.payload import is_plain
 
 Path = tuple[Union[str, int], ...]
+Declared = tuple[str, list[str], Any, Optional[Callable[[], Any]]]
+"""The name of a field, the keys that JSON may have for it, its default and its factory."""
 UNKNOWN: Any = object()
 """In place of the JSON that a value was read from."""
 
+CLASSES_MAX = 8192
+"""Classes whose fields are remembered."""
+
 _CONTAINERS = (list, tuple, set, frozenset, dict, collections.deque)
+
+
+class FieldsSet(set[str]):
+    """The `model_fields_set` of a model that was received with unset fields. Copies of the model keep it."""
+
+    received: set[str]
+    """The unset fields. The sender has generated their values, so they are the same in each attempt."""
+
+    @classmethod
+    def of(cls, given: set[str], unset: set[str]) -> FieldsSet:
+        """The fields that the JSON has, without those that it names as unset."""
+        was_set = cls(given - unset)
+        was_set.received = unset
+        return was_set
 
 
 class Field(NamedTuple):
@@ -40,10 +60,17 @@ class Field(NamedTuple):
         value = getattr(self.owner, self.name)
         if self.factory and not isinstance(value, _CONTAINERS):
             return self.is_unset is not False
-        try:
-            return bool(value == (self.factory() if self.factory else self.default))
-        except (TypeError, ValueError):
-            return False
+        return is_default(value, self.default, self.factory)
+
+
+def is_default(value: Any, default: Any, factory: Callable[[], Any] | None) -> bool:
+    """Whether a field can have this value without being set. A factory may make another id or time in each call."""
+    if value is default or (factory and not isinstance(value, _CONTAINERS)):
+        return True
+    try:
+        return bool(value == (factory() if factory else default))
+    except (TypeError, ValueError):
+        return False
 
 
 def has_factories(value: Any) -> bool:
@@ -64,7 +91,9 @@ def fields(value: Any, plain: Any, given: Any = UNKNOWN, path: Path = ()) -> Ite
             yield from fields(item, written, _part(given, key), (*path, key))
     elif isinstance(plain, dict):
         was_set = getattr(value, "model_fields_set", None)
-        for name, keys, default, factory in _declared(type(value)):
+        if isinstance(was_set, FieldsSet):
+            was_set = was_set | was_set.received
+        for name, keys, default, factory in declared(value):
             key = next((key for key in keys if key in plain), None)
             if key is None:
                 continue
@@ -74,6 +103,35 @@ def fields(value: Any, plain: Any, given: Any = UNKNOWN, path: Path = ()) -> Ite
             if factory or default is not dataclasses.MISSING:
                 yield Field((*path, key), value, name, plain[key], default, factory, is_unset)
             yield from fields(getattr(value, name), plain[key], _part(given, key), (*path, key))
+
+
+def declared(value: Any) -> list[Declared]:
+    """The fields of a dataclass or a model. Other values have none."""
+    kind: Any = type(value)
+    return _declared(kind)
+
+
+def without_root(value: Any) -> Any:
+    """The content of a `RootModel`, which has the same JSON. Other values stay as they are."""
+    return without_root(value.root) if getattr(type(value), "__pydantic_root_model__", False) else value
+
+
+def paired(value: Any, plain: Any) -> Iterator[tuple[Any, Any]]:
+    """The direct parts of a value, each with its key or index in `plain`, which is the JSON of the value."""
+    if isinstance(plain, list):
+        if isinstance(value, (list, tuple, collections.deque)) and len(value) == len(plain):
+            yield from enumerate(value)
+    elif isinstance(plain, dict):
+        if not isinstance(value, Mapping):
+            for name, keys, _, _ in declared(value):
+                for key in keys:
+                    if key in plain:
+                        yield key, getattr(value, name, None)
+                        break
+        elif value.keys() <= plain.keys():
+            yield from value.items()
+        elif len(value) == len(plain):
+            yield from zip(plain, value.values())
 
 
 def parent_of(plain: Any, path: Path) -> dict[Any, Any] | None:
@@ -93,17 +151,19 @@ def _part(given: Any, key: str) -> Any:
 def _has_factories(value: Any) -> bool:
     if isinstance(value, _CONTAINERS):
         return any(map(_has_factories, value.values() if isinstance(value, dict) else value))
-    return any(factory or _has_factories(getattr(value, name, None)) for name, *_, factory in _declared(type(value)))
+    return any(factory or _has_factories(getattr(value, name, None)) for name, *_, factory in declared(value))
 
 
-def _declared(kind: Any) -> Iterator[tuple[str, list[str], Any, Callable[[], Any] | None]]:
-    """The name of each field, the keys that JSON may have for it, its default and its factory."""
-    missing = dataclasses.MISSING
+@functools.lru_cache(CLASSES_MAX)
+def _declared(kind: Any) -> list[Declared]:
+    missing, found = dataclasses.MISSING, []
     if described := getattr(kind, "__pydantic_fields__", None) or getattr(kind, "model_fields", None):
         for name, info in described.items():
-            keys = [key for key in (info.serialization_alias, info.validation_alias, name) if isinstance(key, str)]
-            yield name, keys, missing if info.is_required() else info.default, info.default_factory
+            aliases = getattr(info.validation_alias, "choices", [info.validation_alias])
+            keys = [key for key in (info.serialization_alias, *aliases, name) if isinstance(key, str)]
+            found.append((name, keys, missing if info.is_required() else info.default, info.default_factory))
     elif dataclasses.is_dataclass(kind):
         for field in dataclasses.fields(kind):
             factory = None if field.default_factory is dataclasses.MISSING else field.default_factory
-            yield field.name, [field.name], field.default, factory
+            found.append((field.name, [field.name], field.default, factory))
+    return found

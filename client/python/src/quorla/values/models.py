@@ -8,8 +8,17 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from quorla.values.codec import Codec, Definitions, Mismatch, Schema, sort_set
-from quorla.values.records import check_subclass
+from quorla.values.codec import Codec, Definitions, Mismatch, Purpose, Schema, purpose, sort_set
+from quorla.values.digits import has_long_numbers, with_digits
+from quorla.values.records import subclass_error
+from quorla.values.unchanged import Comparison, origin_of
+from quorla.values.unset import UNSET, all_unmarked, mark_unset, restore_unset
+
+_LOSSLESS = (
+    *("definitions", "definition-ref", "model", "model-fields", "model-field", "default", "nullable", "list", "dict"),
+    *("none", "bool", "int", "float", "str", "literal", "enum", "date", "datetime", "uuid", "decimal"),
+)
+"""The kinds of pydantic's schemas that read back what they write."""
 
 
 def is_model(kind: Any) -> bool:
@@ -25,13 +34,14 @@ def is_constraint(note: object) -> bool:
 class Model(Codec):
     """Converts as pydantic does, with the validators, aliases and settings of the type."""
 
-    def __init__(self, hint: Any) -> None:
+    def __init__(self, hint: Any, anything: Codec) -> None:
         import pydantic  # noqa: PLC0415
 
         self.expected = getattr(hint, "__name__", "a valid value")
         self._invalid = pydantic.ValidationError
         self._model = hint if isinstance(hint, type) and issubclass(hint, pydantic.BaseModel) else None
         self._hint = hint
+        self._anything = anything
         self._adapter = pydantic.TypeAdapter(hint)
         # A field with only a `validation_alias` is written under its name.
         knows_names = "by_name" in inspect.signature(self._adapter.validate_json).parameters
@@ -40,13 +50,17 @@ class Model(Codec):
         self._has_sets = any(part.get("type") in ("set", "frozenset") for part in parts)
         # pydantic would not read a `serialization_alias` back, and silently take the field's default.
         self._by_alias = all(part.get("serialization_alias") in (None, part.get("validation_alias")) for part in parts)
+        self._has_defaults = any(part.get("type") == "default" for part in parts)
+        self._has_decimals = any(part.get("type") == "decimal" for part in parts)
+        self._is_lossless = all(map(_is_lossless, parts))
+        self._classes = [part["cls"] for part in parts if part.get("type") == "model"]
 
     def encode(self, value: Any) -> Any:
         try:
             if type(value) is not self._hint:
                 value = self._adapter.validate_python(value, **self._options)
-                if self._model:
-                    check_subclass(value, self.expected, type(value).model_fields, self._model.model_fields)
+                if self._model and origin_of(type(value)) is not origin_of(self._model):
+                    raise subclass_error(value, self.expected, type(value).model_fields, self._model.model_fields)
             plain = self._adapter.dump_python(value, mode="json", by_alias=self._by_alias, round_trip=True)
         except self._invalid as error:
             raise _mismatch(error.errors()) from None
@@ -56,16 +70,23 @@ class Model(Codec):
             # pydantic can't dump a set of models as Python.
             with contextlib.suppress(TypeError):
                 _sort_sets(self._adapter.dump_python(value, by_alias=self._by_alias, round_trip=True), plain)
+        if purpose.get() is not Purpose.DESCRIBE:
+            if self._has_defaults:
+                mark_unset(value, plain)
+            # A field may hold an instance of a subclass, which pydantic writes as the hinted class.
+            if not self._is_lossless or any(kind.__subclasses__() for kind in self._classes):
+                self._check(value, plain)
         return plain
 
     def decode(self, plain: Any) -> Any:
-        try:
-            # A strict model accepts a date as a string only in JSON text.
-            return self._adapter.validate_json(json.dumps(plain), **self._options)
-        except self._invalid as error:
-            raise _mismatch(error.errors()) from None
+        value = self._validated(plain)
+        if self._has_decimals and has_long_numbers(plain):
+            # pydantic reads each number of JSON as a float first.
+            value = self._validated(with_digits(value, plain))
+        return value
 
     def schema(self, definitions: Definitions) -> Schema:
+        definitions.has_decimals |= self._has_decimals
         try:
             whole = self._adapter.json_schema()
         except RuntimeError as error:
@@ -82,6 +103,38 @@ class Model(Codec):
             return part
 
         return dict(moved(whole))
+
+    def _validated(self, plain: Any) -> Any:
+        # A strict model accepts a date as a string only in JSON text.
+        text = json.dumps(plain)
+        is_marked = UNSET in text
+        try:
+            value = self._adapter.validate_json(json.dumps(all_unmarked(plain)) if is_marked else text, **self._options)
+        except self._invalid as error:
+            raise _mismatch(error.errors()) from None
+        if is_marked:
+            restore_unset(value, plain)
+        return value
+
+    def _check(self, value: Any, plain: Any) -> None:
+        try:
+            back = self._validated(plain)
+        except Mismatch as mismatch:
+            raise Mismatch(f"{self.expected} can't read its own JSON: {mismatch.why}", mismatch.path) from None
+        except Exception as error:
+            raise Mismatch(f"{self.expected} can't read its own JSON: {error!r}") from None
+        Comparison(self._anything if purpose.get() is Purpose.SEND else None).check(value, back)
+
+
+def _is_lossless(part: dict[str, Any]) -> bool:
+    """Whether a dict in a schema of pydantic has no code of users, and no setting that changes or hides a field."""
+    kind = part.get("type")
+    if (isinstance(kind, str) and kind not in _LOSSLESS) or part.get("extra_fields_behavior") == "allow":
+        return False
+    if kind in ("list", "dict") and not part.keys() & {"items_schema", "values_schema"}:
+        return False
+    marks = ("serialization", "validation_alias", "ser_json", "post_init", "custom_init")
+    return not any(setting and str(name).startswith(marks) for name, setting in part.items())
 
 
 def _parts(schema: Any) -> Iterator[dict[str, Any]]:

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
+import inspect
 import typing
 from collections.abc import Iterable, Mapping
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any
 
-from quorla.values.codec import Codec, CodecOf, Definitions, Mismatch, Schema, at
+from quorla.values.codec import Codec, CodecOf, Definitions, Mismatch, Purpose, Schema, at, purpose
+from quorla.values.fields import CLASSES_MAX
 from quorla.values.hints import field_hints
+from quorla.values.unchanged import Comparison
+from quorla.values.unset import unmarked
 
 QUALIFIERS = ("Required", "NotRequired", "ReadOnly", "Final")
 
@@ -49,7 +54,7 @@ class _Record(Codec):
         if not isinstance(given, Mapping):
             raise self.refuse(given)
         converted = {}
-        for name, value in given.items():
+        for name, value in (unmarked(given) if type(given) is dict else given).items():
             if name not in self._fields and not self.allows_others:
                 raise Mismatch(f"{self.expected} has no such field, only {', '.join(self._fields)}", [name])
             converted[name] = at(name, getattr(self._fields.get(name) or self._codec_of(Any), direction), value)
@@ -99,8 +104,10 @@ class Dataclass(_Record):
         if type(value) is not self._kind:
             if not isinstance(value, self._kind):
                 raise self.refuse(value)
-            check_subclass(value, self.expected, fields_of(value), self._fields)
-        return {name: at(name, field.encode, getattr(value, name)) for name, field in self._fields.items()}
+            raise subclass_error(value, self.expected, fields_of(value), self._fields)
+        plain = {name: at(name, field.encode, getattr(value, name)) for name, field in self._fields.items()}
+        check_rebuilt(value)
+        return plain
 
     def decode(self, plain: Any) -> Any:
         return build(self._kind, self._convert("decode", plain))
@@ -129,8 +136,39 @@ def build(kind: Any, fields: dict[str, Any]) -> Any:
     return value
 
 
-def check_subclass(value: object, hinted: str, fields: Iterable[str], known: Mapping[str, object]) -> None:
-    """Refuses an instance of a subclass whose own fields would be lost."""
+def subclass_error(value: object, hinted: str, fields: Iterable[str], known: Mapping[str, object]) -> Mismatch:
+    """For an instance of a subclass, which would arrive as the hinted class."""
     lost = [name for name in fields if name not in known]
-    if lost:
-        raise Mismatch(f"the hint {hinted} would lose this field; add {type(value).__name__} to the hint", lost[:1])
+    what = "this field" if lost else "its class"
+    return Mismatch(f"the hint {hinted} would lose {what}; add {type(value).__name__} to the hint", lost[:1])
+
+
+def check_rebuilt(value: Any) -> None:
+    """Refuses an instance of a dataclass unless its constructor makes the same one of its fields."""
+    kind: Any = type(value)
+    names = _plain_fields(kind)
+    if (names is not None and getattr(value, "__dict__", {}).keys() <= names) or purpose.get() is Purpose.DESCRIBE:
+        return
+    try:
+        # The constructor may change its arguments in place.
+        rebuilt = build(kind, copy.deepcopy(fields_of(value)))
+    except Mismatch:
+        raise
+    except Exception as error:
+        raise Mismatch(f"{kind.__name__} can't be made from its fields again: {error!r}") from None
+    Comparison().check(value, rebuilt)
+
+
+@lru_cache(CLASSES_MAX)
+def _plain_fields(kind: Any) -> frozenset[str] | None:
+    """The fields of a dataclass whose constructor only stores them. None if it runs code of the class."""
+    names = frozenset(field.name for field in dataclasses.fields(kind))
+    defaults = (inspect.getattr_static(kind, name, None) for name in names)
+    has_code = (
+        hasattr(kind, "__post_init__")
+        or kind.__dataclass_fields__.keys() != names
+        or getattr(getattr(kind.__init__, "__code__", None), "co_filename", None) != "<string>"
+        or (kind.__setattr__ is not object.__setattr__ and not kind.__dataclass_params__.frozen)
+        or any(inspect.isdatadescriptor(one) and not inspect.ismemberdescriptor(one) for one in defaults)
+    )
+    return None if has_code else names

@@ -17,6 +17,7 @@ from typing import Any, Callable
 
 from quorla.files.references import File, Files
 from quorla.values.codec import Codec, Definitions, Schema
+from quorla.values.digits import LongNumber
 
 
 @dataclass(eq=False)
@@ -49,6 +50,7 @@ class Scalar(Codec):
         raise self.refuse(plain)
 
     def schema(self, definitions: Definitions) -> Schema:
+        definitions.has_decimals |= decimal.Decimal in self.types
         return dict(self.described)
 
 
@@ -113,6 +115,21 @@ def _finite(number: float) -> float:
     return float(number)
 
 
+def _exact(number: float) -> float:
+    """A large integer or a fraction may have no float."""
+    nearest = float(number)
+    if nearest != number or not math.isfinite(nearest):
+        raise ValueError
+    return nearest
+
+
+def _seconds(time: datetime.timedelta) -> float:
+    """Beyond some centuries, a float loses the microseconds."""
+    if datetime.timedelta(seconds=time.total_seconds()) != time:
+        raise ValueError
+    return time.total_seconds()
+
+
 def _calendar(kind: Any, expected: str, form: str, excluded: tuple[type, ...] = ()) -> Scalar:
     def read(text: str) -> Any:
         # Before 3.11, Python reads no `Z`, and fractions only with 3 or 6 digits.
@@ -133,13 +150,15 @@ def _binary(kind: type) -> Scalar:
     )
 
 
+_NUMBERS = (float, int, LongNumber)
+
 NONE = Scalar("None", {"type": "null"}, (type(None),), _inner, (type(None),), _inner)
 
 SCALARS: dict[type, Scalar] = {
     type(None): NONE,
     bool: Scalar("a boolean", {"type": "boolean"}, (bool,), bool, (bool,), bool, ()),
     int: Scalar("an integer", {"type": "integer"}, (int, numbers.Integral), int, (int, float), _whole),
-    float: Scalar("a finite number", {"type": "number"}, (float, int, numbers.Real), _finite, (float, int), _finite),
+    float: Scalar("a finite number", {"type": "number"}, (float, int, numbers.Real), _exact, _NUMBERS, _finite),
     str: Scalar("a Unicode string", {"type": "string"}, (str,), _text, (str,), str),
     bytes: _binary(bytes),
     bytearray: _binary(bytearray),
@@ -150,8 +169,8 @@ SCALARS: dict[type, Scalar] = {
         "a timedelta (seconds in JSON)",
         {"type": "number", "description": "Seconds."},
         (datetime.timedelta,),
-        datetime.timedelta.total_seconds,
-        (float, int),
+        _seconds,
+        _NUMBERS,
         lambda seconds: datetime.timedelta(seconds=seconds),
     ),
     uuid.UUID: Scalar("a UUID", {"type": "string", "format": "uuid"}, (uuid.UUID,), str, (str,), uuid.UUID),
@@ -160,7 +179,7 @@ SCALARS: dict[type, Scalar] = {
         {"type": ["string", "number"]},
         (decimal.Decimal, int),
         str,
-        (str, int, float),
+        (str, *_NUMBERS),
         lambda number: decimal.Decimal(str(number)),
     ),
     File: Scalar("a quorla.File", File.SCHEMA, (File,), File.to_json, (dict,), File.from_json),

@@ -14,16 +14,17 @@ import importlib
 import json
 import pathlib
 import weakref
+from collections.abc import Mapping
 from typing import Any, Callable
 
 from quorla.files.references import decoding_for
 from quorla.files.store import Store
 from quorla.values.choose import ANYTHING, CODECS_MAX, codec_of
-from quorla.values.codec import Definitions, Mismatch, at, each, sort_set
-from quorla.values.convert import converted, dumps, loads
+from quorla.values.codec import Definitions, Mismatch, Purpose, at, each, sort_set
+from quorla.values.convert import converted, dumps, loads, written
 from quorla.values.hints import result_hint
 from quorla.values.models import is_model
-from quorla.values.records import build, fields_of
+from quorla.values.records import build, check_rebuilt, fields_of
 from quorla.values.scalars import of_class
 
 TAG = "$python"
@@ -38,7 +39,12 @@ _FULL_HINTS: weakref.WeakKeyDictionary[Any, Any] = weakref.WeakKeyDictionary()
 def record(value: Any, function: Callable[..., Any]) -> str:
     """The JSON text for a value that `function` has returned."""
     hint = _full_hint(function)
-    return dumps(converted(_tag, value, "result") if hint is Any else value, hint, "result")
+    if hint is not Any:
+        text = written(value, hint, "result", Purpose.RECORD)
+        # A dict may have the tag as a key, which only a record with tags can tell from a type.
+        if f'"{TAG}":' not in text:
+            return text
+    return dumps(converted(_tag, value, "result", Purpose.RECORD), Any, "result")
 
 
 def recorded(text: str | bytes, function: Callable[..., Any], store: Store | None = None) -> Any:
@@ -117,10 +123,22 @@ def _tag(value: Any) -> Any:
         inner = codec_of(kind).encode(value)
     elif dataclasses.is_dataclass(value):
         inner = _tag(fields_of(value))
+        check_rebuilt(value)
     else:
-        # Other subclasses of plain types, such as a defaultdict, become the plain type, also the first time.
-        return _tag(dict(value)) if isinstance(value, dict) else ANYTHING.encode(value)
+        return _tag_as_base(value)
     return {TAG: _name(kind), "value": inner}
+
+
+def _tag_as_base(value: Any) -> Any:
+    """Other subclasses, such as a defaultdict, become the type that they extend, also the first time."""
+    if isinstance(value, Mapping):
+        return _tag(dict(value))
+    for base in type(value).__mro__:
+        if base in _ITEMS:
+            return _tag(base(value))
+        if base not in _PLAIN and (scalar := of_class(base, ANYTHING)):
+            return {TAG: _name(base), "value": scalar.encode(value)}
+    return ANYTHING.encode(value)
 
 
 def _untag(plain: Any) -> Any:  # noqa: PLR0911

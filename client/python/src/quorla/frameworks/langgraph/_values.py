@@ -17,6 +17,7 @@ from langgraph.types import Command, Send
 
 from quorla import values
 from quorla.frameworks._run import unsupported
+from quorla.values.unchanged import has_secret, is_same
 
 _SERIALIZER = JsonPlusSerializer()
 _TUPLE = "$quorla_tuple"
@@ -47,7 +48,12 @@ def _packed(value: Any) -> Any:
         text = values.record(value, read)
         if type(values.recorded(text, read)) is type(value):
             return {_TYPED: text}
-    if type(_SERIALIZER.loads_typed(_SERIALIZER.dumps_typed(value))) is type(value):
+    if has_secret(value):
+        raise TypeError("it has a secret, which is never stored")
+    back = _SERIALIZER.loads_typed(_SERIALIZER.dumps_typed(value))
+    if type(back) is type(value):
+        if not is_same(value, back):
+            raise TypeError(f"a replay would get a changed {type(value).__qualname__}")
         return value
     # Such as a `defaultdict`, or the answer no.
     kind: Any

@@ -172,6 +172,12 @@ pub struct Work {
     /// For a call: its context.
     #[serde(default)]
     pub context: BTreeMap<String, String>,
+    /// Whether the ledger has the times of the files that it gets and saves (R161).
+    #[serde(default)]
+    pub has_file_times: bool,
+    /// The files that its workspace was last given, if its own differ from them (R162).
+    #[serde(default)]
+    pub workspace_given: Option<Vec<quorla_api::JobFiles>>,
 }
 
 impl Work {
@@ -207,6 +213,8 @@ impl From<JobSpec> for Work {
             reserved_memory_bytes: if has_default_limit { spec.demand.resources.memory.0 } else { 0 },
             value_limits: None,
             context: if is_call { spec.context } else { BTreeMap::new() },
+            has_file_times: false,
+            workspace_given: None,
         }
     }
 }

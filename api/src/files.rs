@@ -115,6 +115,18 @@ impl FilesRef {
     }
 }
 
+impl JobFiles {
+    /// The sets that it names by their digests.
+    #[must_use]
+    pub fn digests(&self) -> &[FilesDigest] {
+        match &self.set {
+            FilesRef::Digest(digest) => std::slice::from_ref(digest),
+            FilesRef::Joined(digests) => digests,
+            FilesRef::Name { .. } | FilesRef::SavedBy(_) => &[],
+        }
+    }
+}
+
 impl From<FilesDigest> for FilesRef {
     fn from(digest: FilesDigest) -> Self {
         Self::Digest(digest)

@@ -60,7 +60,7 @@ pub struct FunctionDescription {
     /// The JSON Schema of its result; at most 32 KiB.
     #[serde(default)]
     pub result_schema: Option<JsonText>,
-    /// A hash of its source code; at most 128 bytes.
+    /// A hash of its source and of all code that it can call; at most 128 bytes.
     #[serde(default)]
     pub source: Option<String>,
     /// Settings for all calls that don't have their own.

@@ -5,6 +5,7 @@
 //! The order of the fields is that of their bytes, in requests and in stored definitions. So a new field comes last.
 
 mod after;
+mod cache;
 mod check;
 mod constraint;
 mod context;
@@ -50,7 +51,7 @@ pub use read::{Place, ReadJobError};
 pub use sandbox::ImageRef;
 pub use secrets::check_job_secrets;
 pub use tty::{Tty, WindowSize};
-pub use workspace::{JobWorkspace, KEY_AND_WORKSPACE, WorkspaceVersion};
+pub use workspace::{JobWorkspace, KEY_AND_WORKSPACE, OTHER_FILES, OTHER_FILES_HINT, WorkspaceFiles, WorkspaceVersion};
 
 use crate::cost::Budget;
 use crate::files::{FilesDigest, JobFiles};
@@ -256,6 +257,14 @@ pub struct JobRequest {
     /// two jobs or steps differ. Default: none.
     #[serde(default)]
     pub context: BTreeMap<String, String>,
+    /// In a definition: it is not told the due time or the event that has started its run. Runs for other days or events can then
+    /// share its cached result. Default: false.
+    #[serde(default)]
+    pub ignore_trigger: bool,
+    /// What `files` do if its workspace exists. `update` lays those over it that have changed since files were last given; `initial`
+    /// leaves it as it is. Default: files that differ from those last given are refused.
+    #[serde(default)]
+    pub workspace_files: Option<WorkspaceFiles>,
 }
 
 one_member::impl_serde!(JobRequest);

@@ -419,6 +419,8 @@ pub const SET_BYTES_MAX: u64 = 256 << 30;
 pub const SET_FILES_MAX: usize = 500_000;
 /// Bytes of the encoded list of one file set: its paths, link targets and hashes.
 pub const SET_LIST_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Bytes of the encoded times of a set's files, which is enough for at least 130,000 files. A set with more has no times.
+pub const SET_TIMES_BYTES_MAX: usize = 1024 * 1024;
 /// Bytes of a path in a file set, and of the target of a link.
 pub const SET_PATH_BYTES_MAX: usize = 4095;
 /// Bytes of one component of a path in a file set.

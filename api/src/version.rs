@@ -8,6 +8,9 @@ pub const DATA_FORMAT: u32 = 6;
 /// that uses an older one is raised before it serves (R59, R60). Stored data of every version stays readable.
 pub const OLDEST_VERSION: u8 = 4;
 
+/// From this version on, nodes take the times of a set's files (R161).
+pub const FILE_TIMES: u8 = 5;
+
 /// The first release with [`OLDEST_VERSION`].
 pub const OLDEST_RELEASE: &str = "0.4.0";
 

@@ -125,6 +125,10 @@ pub enum Unkept {
     CacheIsFull,
     /// One of its steps has read something that is not in its key, and that can change.
     StepInputsUnknown,
+    /// It has a working directory, or a program, on the disk of a node.
+    CodeIsOnNode,
+    /// One of its steps has such code, or calls a function of another worker.
+    StepCodeUnknown,
 }
 
 impl fmt::Display for Unkept {
@@ -136,6 +140,10 @@ impl fmt::Display for Unkept {
             Self::CacheIsFull => "the cache is full",
             Self::StepInputsUnknown => {
                 "one of its steps uses a secret, a named file set or image, or the state of a key, which can change"
+            }
+            Self::CodeIsOnNode => "its code is on the disk of a node, where it can change; send it with `files`",
+            Self::StepCodeUnknown => {
+                "one of its steps runs code on the disk of a node, or a function of another worker without a version"
             }
         })
     }

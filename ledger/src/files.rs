@@ -4,9 +4,12 @@
 //! references. Instead `named` finds the sets that no record names, and stamps protect those that a later command has used (R67).
 
 mod carried;
+mod given;
 mod named;
 
+pub use given::GivenFiles;
 pub use named::{Needs, Payer, Surplus, Usage};
+use quorla_api::Payload;
 pub use quorla_api::{FilesDigest, FilesNameChange, FilesRef, Saved};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -76,6 +79,17 @@ pub enum FilesCommand {
     NoteBackup(BackupNote),
     /// Records what a running attempt has saved of its workspace (R145).
     SaveWorkspace {
+        /// The job.
+        job: JobId,
+        /// The attempt.
+        fence: Fence,
+        /// The set.
+        digest: FilesDigest,
+    },
+    /// Records when the files of a committed set were modified, in place of what this team has recorded before (R161).
+    NoteTimes(TeamId, FilesDigest, Payload),
+    /// Records the version in which an attempt is about to start: that of its workspace, with its changed files (R162).
+    UpdateWorkspace {
         /// The job.
         job: JobId,
         /// The attempt.
@@ -166,6 +180,10 @@ pub struct SetTeams {
     pub bytes: Option<Bytes>,
 }
 
+/// When the files of a set were modified, by the last upload of each team. Only the format of sets can read the times.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetTimes(pub Vec<(TeamId, Payload)>);
+
 /// The one record about all sets. It exists from the first upload on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FilesHead {
@@ -204,6 +222,9 @@ pub struct NameRecord {
     pub name: String,
     /// The versions that are kept, oldest first. Never empty.
     pub versions: Vec<NameVersion>,
+    /// The files that these versions were given, oldest first. Empty for a name of an older release.
+    #[serde(default)]
+    pub given: Vec<GivenFiles>,
 }
 
 /// A version of a named set.
@@ -283,6 +304,8 @@ pub enum FilesRefusal {
         /// That job.
         job: JobId,
     },
+    /// The files of a job differ from those that its workspace was last given, and it does not say what they are to do.
+    WorkspaceHasOtherFiles,
 }
 
 impl From<FilesCommand> for Command {
@@ -345,6 +368,14 @@ impl SetRecord {
     #[must_use]
     pub const fn is_committed(&self) -> bool {
         self.committed_at.is_some()
+    }
+}
+
+impl SetTimes {
+    /// Reads the times that a team has recorded. They are empty if it has none.
+    pub fn read(records: &impl Records, team: TeamId, digest: FilesDigest) -> Payload {
+        let Self(all) = read(records, &tables::set_times(digest)).unwrap_or_default();
+        all.into_iter().find(|(of, _)| *of == team).map_or_default(|(_, times)| times)
     }
 }
 

@@ -158,6 +158,8 @@ pub enum Table {
     TeamTallies = b'J',
     /// [`crate::files::SetTeams`] by digest, unless the set belongs only to `default`.
     SetTeams = b'0',
+    /// [`crate::files::SetTimes`] by digest.
+    SetTimes = b'`',
     /// [`crate::cost::BudgetRecord`] by the digest of its id.
     Budgets = b'Z',
     /// [`crate::cost::Recheck`] by the same.
@@ -543,6 +545,11 @@ pub fn files_charged(principal: Principal) -> Key {
 /// Key of the saved output of an attempt.
 pub fn saved_output(job: JobId, fence: Fence) -> Key {
     Table::SavedOutputs.key(&[&job.0.to_be_bytes(), &fence.0.to_be_bytes()])
+}
+
+/// Key of the times of a set's files.
+pub fn set_times(digest: FilesDigest) -> Key {
+    Table::SetTimes.key(&[&digest.0])
 }
 
 /// Key of the teams that have a file set.

@@ -94,6 +94,11 @@ pub const KEEPS_RETRIED_ARRAYS: u8 = 5;
 pub const MASKED_RESULTS_REFUSED: u8 = 5;
 /// From this version on, no job is removed before the end of the retention that its queue or definition names (R167).
 pub const RETENTION_PROMISED: u8 = 5;
+/// From this version on, the key of a cached result has the due time and the event, and no result is cached of code that it does not
+/// cover. Earlier entries are not found (R160).
+pub const CACHE_KEYS_WHOLE: u8 = 5;
+/// From this version on, a name remembers the files that it was last given, and a job with other ones is refused (R162).
+pub const GIVEN_FILES: u8 = 5;
 const _: () = assert!(OLDEST_VERSION <= COMMAND_VERSION, "this build knows it");
 
 impl Ledger {

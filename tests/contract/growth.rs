@@ -277,6 +277,11 @@ fn files() -> Vec<Box<dyn Sample>> {
         Box::new(quorla_client::FilesRequest::HoldForBackup { backup: 1, holds: true }),
         Box::new(quorla_ledger::files::FilesCommand::HoldForBackup(1, Millis(1))),
         Box::new(quorla_ledger::files::FilesRefusal::WorkspaceIsInUse { job: JobId(1) }),
+        Box::new(quorla_ledger::files::NameRecord {
+            name: "w".to_owned(),
+            versions: Vec::new(),
+            given: vec![quorla_ledger::files::GivenFiles { version: 1, files: Vec::new() }],
+        }),
         Box::new(quorla_ledger::files::FilesHead { holds: vec![(1, Millis(1))], ..Default::default() }),
         Box::new(convert::spec(job().save("out")).program.options),
         Box::new(quorla_ledger::token::TokenRefusal::FilesNameIsShared { name: "a".to_owned() }),

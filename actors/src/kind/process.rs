@@ -34,7 +34,9 @@ use crate::{
 };
 
 use end::{ended, not_started};
-pub use files::{AttemptFiles, LaidOut, NoFiles, SavedPaths, SavedWorkspace, Saver, take_not_saved};
+pub use files::{
+    AttemptFiles, LaidOut, NoFiles, SavedPaths, SavedWorkspace, Saver, WantedFiles, WorkspaceUpdate, take_not_saved,
+};
 pub use gpus::Gpus;
 pub use images::{AttemptImages, UnpackedImage};
 pub(crate) use network::AttemptNetwork;

@@ -4,17 +4,19 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use quorla_api::{
-    Sampler, TRACEPARENT_VARIABLE, ValueLimits,
+    JobFiles, Sampler, TRACEPARENT_VARIABLE, ValueLimits,
     limits::{RESULT_BYTES_MAX, VALUE_BYTES_MAX},
+    version::FILE_TIMES,
 };
 use quorla_ledger::{
     array, codec,
     definition::{Cause, Origin},
+    files::NameRecord,
     ids::{Fence, JobId},
     key::{FunctionKey, KeyRecord, StateRecord},
     ledger::Records,
-    record::{JobRecord, Stored},
-    spec::JobSpec,
+    record::{JobRecord, MetaRecord, Stored},
+    spec::{JobSpec, ProgramOptions},
     step::StepList,
     tables,
     units::Millis,
@@ -52,7 +54,7 @@ fn start(
     RunningJob { record: job, is_rated, sampler, version }: RunningJob,
     records: &dyn Records,
 ) -> Option<Start> {
-    let spec = match order.job.is_plain() {
+    let mut spec = match order.job.is_plain() {
         true => {
             let Stored::V1(spec) = codec::decode::<Stored<JobSpec>>(&records.read(&tables::spec(order.job))?)?;
             spec
@@ -63,6 +65,10 @@ fn start(
     let attempt = job.timeouts.attempt_ms.map(|ms| placed.at.after(Millis(ms)));
     let whole = job.job_deadline();
     let deadline: Option<Millis> = [attempt, whole].into_iter().flatten().min();
+    // R160: the key of its cached result lacks the trigger, so it must not learn of it.
+    if spec.program.options.ignore_trigger {
+        spec.origin.iter_mut().for_each(|origin| origin.forget_trigger());
+    }
     let of_origin = spec.origin.as_ref().map(|origin| variables(order.job, origin));
     let has_details =
         |origin: &&Origin| !origin.params.is_empty() || !origin.failed_steps.is_empty() || origin.timezone.is_some();
@@ -77,6 +83,8 @@ fn start(
     work.is_rated = is_rated;
     work.version = version;
     work.workspace_start = job.workspace_start();
+    work.workspace_given = workspace_given(&job, &work.program.options, records);
+    work.has_file_times = !job.demand.calls_function() && has_file_times(&work.program.options, records);
     work.instance = job.instance().map(|instance| Box::new(instance.terms.clone()));
     work.has_steps = has_steps(&job, records);
     let lineage = job.lineage(&|key| records.read(key));
@@ -92,6 +100,24 @@ fn start(
     }
     log(order.job, order.fence);
     Some(Start { order, number: job.attempts_made, deadline, work })
+}
+
+/// R162: the files that a job's workspace was last given, if its own differ. A workspace of an older release has not recorded them,
+/// and a job of that time starts in it as it is.
+fn workspace_given(job: &JobRecord, options: &ProgramOptions, records: &dyn Records) -> Option<Vec<JobFiles>> {
+    let workspace = job.workspace()?;
+    let start = workspace.start?;
+    let name = records.read(&tables::files_name(job.team(), &workspace.name))?;
+    let Stored::V1(name) = codec::decode::<Stored<NameRecord>>(&name)?;
+    let is_checked = name.given_to(start.version).is_some() || options.workspace_files.is_some();
+    (is_checked && name.lacks_files_of(start, options)).then(|| name.last_given(start))
+}
+
+/// R31: while a node of an older release may be in the cluster, none is asked about times.
+fn has_file_times(options: &ProgramOptions, records: &dyn Records) -> bool {
+    let meta = || codec::decode::<Stored<MetaRecord>>(&records.read(&tables::META)?);
+    let has_files = !options.files.is_empty() || !options.save.is_empty();
+    has_files && meta().is_some_and(|Stored::V1(meta)| meta.command_version >= FILE_TIMES)
 }
 
 /// An array, a run and the cache each have one budget for all their results, so a large result among those is better a file set.

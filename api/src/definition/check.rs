@@ -65,6 +65,18 @@ impl Definition {
         }
     }
 
+    /// Checks what would give later runs stale results. Stored definitions may have these mistakes, and still run.
+    ///
+    /// # Errors
+    /// The first mistake.
+    pub fn check_new(&self) -> DefinitionCheckResult {
+        check_new_job(&self.job, false)?;
+        self.steps.iter().enumerate().try_for_each(|(position, step)| {
+            let checked = check_new_job(&step.job, !step.files_from.is_empty());
+            checked.map_err(|fault| DefinitionFault { step: Some(position), ..fault })
+        })
+    }
+
     /// For each step, the positions of all steps that it waits for, directly or not.
     #[must_use]
     pub fn awaited(&self) -> Vec<BTreeSet<usize>> {
@@ -205,6 +217,16 @@ fn check_job(job: &JobRequest) -> DefinitionCheckResult {
         Some((key, _)) => wrong(key, format!("the job of a definition can't have `{key}`"), "Leave it out."),
         None => job.check().map_err(at(None)),
     }
+}
+
+/// R162: no person watches a run, so the choice is made before its files can differ.
+fn check_new_job(job: &JobRequest, has_files_from: bool) -> DefinitionCheckResult {
+    if job.workspace.is_some() && job.workspace_files.is_none() && (has_files_from || !job.files.is_empty()) {
+        let hint = "Add workspace_files = \"update\" to lay changed files over the workspace, or \"initial\" if they only \
+                    fill a new one.";
+        return wrong("workspace", "it has files and a workspace, and does not say what later files do", hint);
+    }
+    job.check_cached_code().map_err(at(Some("cache")))
 }
 
 /// Checks the job that stands for a whole run with steps.

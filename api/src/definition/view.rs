@@ -51,6 +51,14 @@ impl Origin {
         }
     }
 
+    /// Takes out the due time and the event, for a job with `ignore_trigger`.
+    #[doc(hidden)]
+    pub fn forget_trigger(&mut self) {
+        self.cause = Cause::Manual;
+        self.timezone = None;
+        self.event_key = None;
+    }
+
     /// The due time that the run stands for.
     #[must_use]
     pub const fn due_ms(&self) -> Option<u64> {

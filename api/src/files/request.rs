@@ -73,6 +73,15 @@ pub enum FilesRequest {
         /// False ends its hold.
         holds: bool,
     },
+    /// After an upload: says when the files of the set were modified. The team's jobs get them in that order (R161).
+    PutTimes {
+        /// The set.
+        digest: FilesDigest,
+        /// The encoded times; at most `limits::SET_TIMES_BYTES_MAX`.
+        times: Payload,
+    },
+    /// Reads these times. They are empty if the set has none.
+    ReadTimes(FilesDigest),
 }
 
 /// A reply to a [`FilesRequest`].
@@ -82,13 +91,13 @@ pub enum FilesReply {
     Offered(Option<FileSet>),
     /// To `Missing`: the pieces to send.
     Missing(Vec<PieceHash>),
-    /// To `Put`.
+    /// To `Put` and `PutTimes`.
     Put,
     /// To `Commit`.
     Commit(FilesCommit),
     /// To `Info`.
     Info(FileSet),
-    /// To `ReadList` and `ReadFile`.
+    /// To `ReadList`, `ReadFile` and `ReadTimes`.
     Part(FilePart),
     /// To `ReadPieces`, in the order of the request.
     Pieces(Vec<Payload>),
@@ -191,6 +200,8 @@ impl FilesRequest {
             Self::Missing(_) => ("missing_pieces", "upload files", Repeatable, Submitters, Team),
             Self::Put(_) => ("put_pieces", "upload files", Repeatable, Submitters, Team),
             Self::Commit(_) => ("wait_commit_files", "upload files", Changes, Submitters, Team),
+            Self::PutTimes { .. } => ("put_file_times", "upload files", Changes, Submitters, Team),
+            Self::ReadTimes(_) => ("read_file_times", "download files", Repeatable, Clients, Team),
             Self::Info(_) => ("wait_files_info", "look up a file set", Repeatable, Clients, Team),
             Self::ReadList { .. } => ("read_file_list", "download files", Repeatable, Clients, Team),
             Self::ReadPieces { .. } => ("read_pieces", "download files", Repeatable, Clients, Team),

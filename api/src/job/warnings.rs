@@ -50,11 +50,8 @@ impl JobRequest {
     }
 
     fn files_warning(&self) -> Option<String> {
-        if let Some(pattern) = self.save.iter().find(|path| path.contains('*')) {
-            return Some(format!("`save` takes {pattern:?} as a path, not as a pattern; name a directory"));
-        }
-        let directory = self.working_directory.as_ref().filter(|_| self.cache_ms.is_some_and(|ms| ms > 0))?;
-        Some(format!("`cache` does not notice changes of the files in {directory}; send them with `files`"))
+        let pattern = self.save.iter().find(|path| path.contains('*'))?;
+        Some(format!("`save` takes {pattern:?} as a path, not as a pattern; name a directory"))
     }
 
     /// No shell reads a command, so its words are neither split nor interpreted.
@@ -130,7 +127,6 @@ mod tests {
         check(&|job| *job = JobRequest::new(["awk", "$NF"]), "");
         check(&|job| job.env = [("PATH".into(), "/opt/bin:$PATH".into())].into(), "$PATH is not replaced in `env`");
         check(&|job| job.save = vec!["out/*.bin".into()], "not as a pattern");
-        check(&|job| (job.cache_ms, job.working_directory) = (Some(1), Some("/srv".into())), "does not notice changes");
         let slow = |job: &mut JobRequest| {
             *job = job.clone().retries(3, Backoff::Fixed { delay_ms: 9 });
             job.timeouts.job_ms = Some(5);

@@ -33,6 +33,21 @@ pub struct WorkspaceVersion {
     pub digest: FilesDigest,
 }
 
+/// What the `files` of a job do if its workspace exists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum WorkspaceFiles {
+    /// Those that have changed since files were last given are laid over the workspace. Nothing is removed.
+    Update,
+    /// Nothing: they only fill a new workspace.
+    Initial,
+}
+
+impl WorkspaceFiles {
+    /// Each choice with its name.
+    pub const NAMES: &[(&str, Self)] = &[("update", Self::Update), ("initial", Self::Initial)];
+}
+
 impl fmt::Display for JobWorkspace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.name)?;
@@ -46,6 +61,13 @@ impl JobRequest {
     #[must_use]
     pub fn workspace(mut self, name: impl Into<String>) -> Self {
         self.workspace = Some(name.into());
+        self
+    }
+
+    /// Says what its files do if its workspace exists.
+    #[must_use]
+    pub fn workspace_files(mut self, choice: WorkspaceFiles) -> Self {
+        self.workspace_files = Some(choice);
         self
     }
 
@@ -78,7 +100,7 @@ impl JobView {
 }
 
 impl ProgramOptions {
-    /// Puts a version of its workspace in the place of its files, which only fill a workspace that has none.
+    /// Puts a version of its workspace in the place of its files.
     pub fn start_in(&mut self, version: FilesDigest) {
         self.files = vec![version.into()];
         self.files_from.clear();
@@ -88,6 +110,14 @@ impl ProgramOptions {
 /// Why a job with both is refused.
 #[doc(hidden)]
 pub const KEY_AND_WORKSPACE: &str = "it has a key and a workspace, but the name of its workspace is its key";
+
+/// Why a job is refused that would not get its files (R162).
+#[doc(hidden)]
+pub const OTHER_FILES: &str = "its files differ from those that its workspace was last given";
+/// What to do about that.
+#[doc(hidden)]
+pub const OTHER_FILES_HINT: &str = "Add `--workspace-files update` to lay the changed files over the workspace, or \
+    `--workspace-files initial` to leave it as it is. In a definition or library, that is `workspace_files`.";
 
 /// Why this can't be the name of a workspace. `None` if it can.
 pub(super) fn name_fault(name: &str) -> Option<String> {

@@ -10,7 +10,7 @@ use crate::files::{FilesDigest, JobFiles};
 use crate::job::program::{Program, ProgramOptions};
 use crate::job::{
     After, AllowedHost, Constraint, CountedResources, ImageRef, KillSignal, Limits, Network, NotifyFormat, NotifyOn,
-    Resources, Restart, RetryPolicy, Timeouts, Tty,
+    Resources, Restart, RetryPolicy, Timeouts, Tty, WorkspaceFiles,
 };
 
 /// The settings of a job, apart from its command, queue and priority. Of its standard input, only the size is shown.
@@ -135,6 +135,12 @@ pub struct JobTerms {
     /// The texts that its function and its steps get beside the input.
     #[serde(default)]
     pub context: BTreeMap<String, String>,
+    /// Whether it is not told the due time or the event of its run.
+    #[serde(default)]
+    pub ignore_trigger: bool,
+    /// What its files do if its workspace exists.
+    #[serde(default)]
+    pub workspace_files: Option<WorkspaceFiles>,
 }
 
 crate::job::one_member::impl_serde!(JobTerms);
@@ -162,6 +168,8 @@ impl From<Program> for JobTerms {
             allow_functions,
             workspace,
             seccomp: _,
+            ignore_trigger,
+            workspace_files,
         } = options;
         Self {
             env,
@@ -182,6 +190,8 @@ impl From<Program> for JobTerms {
             allow_functions,
             workspace,
             seccomp,
+            ignore_trigger,
+            workspace_files,
             ..Self::default()
         }
     }

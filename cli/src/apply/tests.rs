@@ -33,6 +33,7 @@ fn each_flag_of_a_job_is_a_key_with_the_same_meaning() {
         let is_switch = ["no-cache", "replace", "sandbox", "openai", "anthropic"].contains(&flag);
         let needed = match flag {
             "debounce" | "replace" => Some("key=k"),
+            "workspace-files" => Some("workspace=w"),
             "allow-functions" => Some("network=cluster"),
             "notify-format" | "notify-on" => Some("notify=https://example.com/"),
             _ => None,
@@ -51,6 +52,7 @@ fn each_flag_of_a_job_is_a_key_with_the_same_meaning() {
             "notify-on" => &["failure"],
             "network" => &["none", "host", "cluster", "a.example,b.example:22"],
             "image" => &["python:3.12"],
+            "workspace-files" => &["update", "initial"],
             "seccomp" | "unique" => &["true", "false"],
             _ if is_table => &["gpu=2"],
             _ if is_switch => &["true"],

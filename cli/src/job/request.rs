@@ -3,6 +3,7 @@
 use clap::Args;
 use quorla_client::{
     Backoff, CallSetting, Constraint, CountedResources, JobRequest, KillSignal, NotifyFormat, NotifyOn, Restart,
+    WorkspaceFiles,
 };
 use quorla_definitions::value::{RESTARTS, SIGNALS, backoff, bytes, cpu_milli, memory_bytes, span_ms};
 
@@ -55,6 +56,10 @@ pub(crate) struct RequestFlags {
     /// next version; jobs of one workspace run one at a time
     #[arg(long, value_name = "NAME", conflicts_with = "working_directory")]
     workspace: Option<String>,
+    /// What --files do if the workspace exists: update lays the changed ones over it, initial leaves it as it is [default:
+    /// refuse files that differ from those last given]
+    #[arg(long, value_name = "HOW", requires = "workspace", value_parser = one_of(WorkspaceFiles::NAMES))]
+    workspace_files: Option<WorkspaceFiles>,
     /// Set OPENAI_BASE_URL and OPENAI_API_KEY, so that the program uses the models of the cluster
     #[arg(long)]
     openai: bool,
@@ -187,6 +192,7 @@ impl RequestFlags {
         job.files = self.files.placeholders();
         job.save = self.save;
         job.workspace = self.workspace;
+        job.workspace_files = self.workspace_files;
         job.openai = self.openai;
         job.anthropic = self.anthropic;
         job.resources.cpu_milli = self.cpu.unwrap_or(job.resources.cpu_milli);

@@ -30,12 +30,14 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job submit --working-dire
     echo '{\"command\": [\"sha256sum\", \"/etc/hostname\"], \"queue\": \"hashes\"}' | quorla job submit --from-file -\n  \
     printf '{\"command\":[\"test\",\"-e\",\"%s\"]}\\n' /etc /none | quorla job submit --from-file - --wait || echo one failed\n\n\
     Fields of a JSON line: command, or function {name, version} with its input as stdin (one of them is required); name, \
-    queue, priority, env, secrets, working_directory, files [{set, under}], save, workspace, openai, anthropic, stdin, large_input, \
+    queue, priority, env, secrets, working_directory, files [{set, under}], save, workspace, workspace_files, openai, anthropic, \
+    stdin, large_input, \
     input_sets, resources {cpu_milli, memory_bytes, slots}, counted_resources, limits {cpu_milli, memory_bytes, processes, open_files, \
     file_bytes, core_bytes}, run_as, sandbox, network, allow_functions, image, seccomp, constraints [{label, rule}], retry {attempts_max, \
     backoff, jitter_percent, retryable_exit_codes}, timeouts {queue_ms, attempt_ms, job_ms}, not_before_ms, kill_signal, \
     kill_grace_ms, output_tail_bytes, labels, idempotency_key, restart, key, debounce_ms, cache_ms, no_cache, budget, \
-    notify, notify_secret, notify_format, notify_on, after [{job, when}], tty, explicit, traceparent, context, replace, unique.\n\
+    notify, notify_secret, notify_format, notify_on, after [{job, when}], tty, explicit, traceparent, context, replace, unique, \
+    ignore_trigger.\n\
     A line can wait for an earlier one: \"after\": [{\"name\": \"build\"}]. The file is then accepted as a whole, and can have \
     up to 100 jobs.\n\
     With --from-file, other flags are defaults for lines that do not set the field themselves: --run-as nobody \

@@ -28,6 +28,8 @@ pub(super) fn add_to(table: &mut Table, terms: &JobTerms) {
             set => table.pair("files", format!("{under}{set}")),
         }
     }
+    let choice = quorla_client::WorkspaceFiles::NAMES.iter().find(|(_, choice)| Some(*choice) == terms.workspace_files);
+    table.maybe("workspace files", choice.map(|(name, _)| *name));
     table.maybe("saves", (!terms.save.is_empty()).then(|| quorla_client::words::shell_words(&terms.save)));
     table.maybe("input", terms.large_input.map(|set| format!("large: quorla file get {set}")));
     table.maybe("stdin", (terms.stdin_bytes > 0).then(|| size(terms.stdin_bytes)));
@@ -42,6 +44,7 @@ pub(super) fn add_to(table: &mut Table, terms: &JobTerms) {
     table.maybe("unique", terms.unique.then_some("yes"));
     table.maybe("cache", terms.cache_ms.map(span));
     table.maybe("no cache", terms.no_cache.then_some("yes"));
+    table.maybe("ignore trigger", terms.ignore_trigger.then_some("yes"));
     table.maybe("budget", terms.budget.as_ref());
     for After { job, when } in &terms.after {
         let how = if *when == When::Success { String::new() } else { format!(" ({when})") };
@@ -218,6 +221,8 @@ mod tests {
             seccomp: None,
             unique: false,
             context: Default::default(),
+            ignore_trigger: false,
+            workspace_files: None,
         }
     }
 

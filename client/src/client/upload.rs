@@ -12,11 +12,12 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, stream};
 use quorla_api::limits::{PIECE_BYTES_MAX, PIECES_ASKED_MAX, STDIN_BYTES_MAX};
+use quorla_api::version::FILE_TIMES;
 use quorla_api::{
     ErrorBody, ErrorCode, FileSet, FilesCommit, FilesDigest, FilesReply, FilesRequest, JobRequest, LARGE_INPUT_PATH,
     Payload, PieceHash,
 };
-use quorla_file_sets::{Entry, Layer, Links, List, Overlap, Piece, Scan, SetPath, batches, merge};
+use quorla_file_sets::{Entry, Layer, Links, List, Overlap, Piece, Scan, SetPath, Times, batches, merge};
 
 use super::Client;
 use super::files::files_for;
@@ -88,7 +89,9 @@ impl Client {
     /// As [`Client::upload`].
     pub async fn upload_scan(&self, scan: Arc<Scan>, transfer: &Transfer) -> Result<FileSet, Error> {
         let list = Arc::clone(scan.list());
-        self.store(&list, vec![(PieceSource::Scan(scan), list.distinct_pieces())], transfer).await
+        let times = scan.times().map(<[u8]>::to_vec);
+        let set = self.store(&list, vec![(PieceSource::Scan(scan), list.distinct_pieces())], transfer).await?;
+        self.put_times(set.digest, times).await.map(|()| set)
     }
 
     /// Joins stored sets into a new one, each in its subdirectory if it has one. Where they have the same path, the last one
@@ -112,7 +115,34 @@ impl Client {
                 list.pieces().filter(|piece| unplaced.remove(piece)).collect(),
             ));
         }
-        self.store(&merged, origins, &Transfer::default()).await
+        let set = self.store(&merged, origins, &Transfer::default()).await?;
+        let mut times = Times::default();
+        for layer in layers {
+            let read = self.about_times(FilesRequest::ReadTimes(layer.list.digest())).await?;
+            times.add(layer, if let Some(FilesReply::Part(part)) = &read { part.bytes.as_bytes() } else { &[] });
+        }
+        self.put_times(set.digest, times.encode(&merged)).await.map(|()| set)
+    }
+
+    /// R161: they are sent with each upload, because equal content may have other times.
+    async fn put_times(&self, digest: FilesDigest, times: Option<Vec<u8>>) -> Result<(), Error> {
+        let Some(times) = times else { return Ok(()) };
+        self.about_times(FilesRequest::PutTimes { digest, times: times.into() }).await.map(drop)
+    }
+
+    /// `None` from a node that knows no times. The command line is upgraded before the nodes, and may move to an older one.
+    fn about_times(&self, request: FilesRequest) -> BoxFuture<'_, Result<Option<FilesReply>, Error>> {
+        let is_older =
+            move || self.inner.keeper.server_version().is_some_and(|version| version < u16::from(FILE_TIMES));
+        Box::pin(async move {
+            if is_older() {
+                return Ok(None);
+            }
+            match self.ask_of_files(request, Some).await {
+                Err(_) if is_older() => Ok(None),
+                reply => reply.map(Some),
+            }
+        })
     }
 
     /// Names the sets to which the input of a function refers, and turns an input that is too large for the ledger into a

@@ -1644,6 +1644,10 @@ export type JobRequest = {
   working_directory?: string | null;
   /** A named file set. The job starts in its newest version, or in `files` if there is none, and saves its directory as the next version, however it ends. Jobs of one workspace run one at a time. Default: none. */
   workspace?: string | null;
+  /** What `files` do if its workspace exists. */
+  workspace_files?: "update" | "initial" | null;
+  /** In a definition: it is not told the due time or the event that has started its run. */
+  ignore_trigger?: boolean;
 };
 
 /** The state of a job. The last four states are final. */

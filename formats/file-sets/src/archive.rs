@@ -13,6 +13,7 @@ use crate::links::Links;
 use crate::list::{List, Tally};
 use crate::merge::{Overlap, Tree};
 use crate::path::{SetPath, shown};
+use crate::times::Times;
 
 const BLOCK_BYTES: u64 = 512;
 
@@ -28,10 +29,11 @@ const MODIFIED_SECONDS: u64 = 946_684_800;
 /// Receives each stored piece of an archive, and its bytes.
 pub type Sink<'a> = &'a mut dyn FnMut(Piece, &[u8]) -> io::Result<()>;
 
-/// Makes a set from a tar archive, which may be compressed with gzip, and gives each piece to `sink`.
+/// Makes a set from a tar archive, which may be compressed with gzip, and gives each piece to `sink`. Also returns the
+/// times of its members.
 ///
 /// Hard links become copies, and a later member replaces an earlier one with the same path.
-pub fn from_tar(mut reader: impl Read, links: Links, sink: Sink<'_>) -> Result<List, Error> {
+pub fn from_tar(mut reader: impl Read, links: Links, sink: Sink<'_>) -> Result<(List, Times), Error> {
     let mut magic = Vec::new();
     reader.by_ref().take(2).read_to_end(&mut magic).map_err(invalid)?;
     let mut whole = BufReader::with_capacity(64 * 1024, magic.as_slice().chain(reader));
@@ -54,11 +56,12 @@ pub fn write_content(file: &Entry, source: Source<'_>, writer: &mut dyn Write) -
     writer.flush().map_err(Error::Source)
 }
 
-fn unpack(reader: &mut dyn Read, links: Links, sink: Sink<'_>) -> Result<List, Error> {
+fn unpack(reader: &mut dyn Read, links: Links, sink: Sink<'_>) -> Result<(List, Times), Error> {
     let allowed = Cell::new(HEADERS_BYTES_MAX);
     let mut archive = tar::Archive::new(Metered { reader, allowed: &allowed, has_ended: false });
     let mut unpacker = Unpacker {
         tree: Tree::default(),
+        times: Times::default(),
         tally: Tally::default(),
         directories: Tally::default(),
         buffer: vec![0; PIECE_BYTES_MAX],
@@ -85,7 +88,7 @@ fn unpack(reader: &mut dyn Read, links: Links, sink: Sink<'_>) -> Result<List, E
     if !is_zero(&padding) {
         return Err(Error::Archive("more data follows its end marker".to_owned()));
     }
-    unpacker.tree.into_list(links)
+    Ok((unpacker.tree.into_list(links)?, unpacker.times))
 }
 
 struct Metered<'a> {
@@ -106,6 +109,7 @@ impl Read for Metered<'_> {
 
 struct Unpacker<'a> {
     tree: Tree,
+    times: Times,
     tally: Tally,
     /// They have their own bound, because most of them are implied by files, and are not in the list.
     directories: Tally,
@@ -142,7 +146,11 @@ impl Unpacker<'_> {
             _ => return Err(special("of an unknown kind")),
         };
         match SetPath::parse(&written)? {
-            Some(path) => self.insert(path, kind, member),
+            Some(path) => {
+                let seconds = member.header().mtime().ok().and_then(|seconds| i64::try_from(seconds).ok());
+                self.times.note(path.clone(), seconds.unwrap_or(0).saturating_mul(1_000_000));
+                self.insert(path, kind, member)
+            }
             None if kind == Kind::Directory => Ok(()),
             None => Err(refuse("has no name")),
         }

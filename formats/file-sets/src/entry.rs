@@ -62,7 +62,7 @@ pub struct Content {
     pub bytes: u64,
     /// The hash of each piece. A piece of only zeros has a hash of only zeros.
     pub hashes: Box<[PieceHash]>,
-    /// Only the files of workspaces have these.
+    /// In a stored set, only the files of workspaces have these.
     pub attributes: Option<Attributes>,
 }
 
@@ -151,6 +151,11 @@ impl Content {
     /// The permissions that it is written with.
     pub(crate) fn mode(&self) -> u16 {
         self.attributes.map_or(if self.executable { 0o755 } else { 0o644 }, |attributes| attributes.mode)
+    }
+
+    /// Whether both have the same bytes.
+    pub(crate) fn has_bytes_of(&self, other: &Self) -> bool {
+        self.bytes == other.bytes && self.hashes == other.hashes
     }
 
     /// A hash of the file's bytes alone: equal for equal files, whatever their paths and sets.

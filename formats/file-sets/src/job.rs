@@ -3,23 +3,23 @@
 mod credentials;
 mod directory;
 mod known;
-mod make;
 mod remove;
 mod restore;
 mod save;
 mod snapshot;
 mod start;
+mod update;
 
 use crate::path::SetPath;
 
 pub use directory::JobDirectory;
 pub use known::Known;
-pub use make::backdate;
 pub use remove::remove;
 pub use restore::{clear_for, write};
 pub use save::{Saving, save};
 pub use snapshot::{Processes, Snapshot, snapshot};
 pub use start::{Given, Start, read_removed, start};
+pub use update::update;
 
 /// Maximum number of paths that one warning names.
 const NAMED_MAX: usize = 10;

@@ -2,7 +2,7 @@
 //!
 //! A set is a [`List`] of files, links and empty directories, and the [`Piece`]s into which its files are cut. [`scan()`]
 //! makes one from a directory and [`write()`] makes a directory from one; [`from_tar`] and [`to_tar`] do the same with
-//! archives, and [`merge()`] joins several sets.
+//! archives, and [`merge()`] joins several sets. The [`Times`] of its files travel beside it.
 //!
 //! All functions block. They keep one piece of content in memory at a time, and know nothing of where pieces are stored.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -26,6 +26,7 @@ mod read;
 mod root;
 mod rules;
 mod scan;
+mod times;
 mod walk;
 mod write;
 
@@ -42,6 +43,7 @@ pub use path::SetPath;
 pub use root::Root;
 pub use rules::Skipped;
 pub use scan::{Scan, ScanOptions, paths_to_scan, scan};
+pub use times::Times;
 pub use write::{WriteOptions, write};
 
 #[cfg(test)]

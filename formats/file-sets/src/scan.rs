@@ -17,6 +17,7 @@ use crate::path::{SetPath, shown};
 use crate::read::FileToHash;
 use crate::root::Root;
 use crate::rules::{Rules, Skipped};
+use crate::times::Times;
 use crate::walk::Walk;
 
 /// What [`scan`] takes from a directory.
@@ -37,6 +38,7 @@ pub struct Scan {
     list: Arc<List>,
     skipped: Skipped,
     missing: Vec<SetPath>,
+    times: Option<Vec<u8>>,
     /// One location of each piece, sorted by hash.
     places: Vec<PieceLocation>,
     origin: Origin,
@@ -83,9 +85,12 @@ pub fn scan(root: &Root, options: &ScanOptions, progress: &mut dyn FnMut(u64) ->
     }
     let Walk { mut entries, mut skipped, .. } = walk;
     let mut buffer = Vec::new();
+    let mut times = Times::default();
     for Entry { path, kind } in &mut entries {
         if let Kind::File(content) = kind {
-            *content = FileToHash::open(root, path)?.content(&mut buffer, progress)?;
+            let file = FileToHash::open(root, path)?;
+            *content = file.content(&mut buffer, progress)?;
+            times.note_file(path.clone(), &file.metadata);
         }
     }
     let list = List::new(entries)?;
@@ -93,7 +98,7 @@ pub fn scan(root: &Root, options: &ScanOptions, progress: &mut dyn FnMut(u64) ->
     if options.ignore {
         skipped.warn(other_systems::warnings(root, &list));
     }
-    Ok(Scan { skipped, missing, ..Scan::new(list, Origin::Directory(root.clone())) })
+    Ok(Scan { skipped, missing, ..Scan::new(list, Origin::Directory(root.clone())).with_times(&times) })
 }
 
 /// The paths that [`scan`] takes from a project, with [`ScanOptions::ignore`]. It reads no content.
@@ -124,15 +129,27 @@ impl Scan {
         };
         let root = Root::open(directory)?;
         let real_name = SetPath::new(real_name.as_bytes())?;
-        let kind = Kind::File(FileToHash::open(&root, &real_name)?.content(&mut Vec::new(), progress)?);
-        let list = List::new(vec![Entry { path: SetPath::new(name.as_bytes())?, kind }])?;
-        Ok(Self::new(list, Origin::File(root, real_name)))
+        let path = SetPath::new(name.as_bytes())?;
+        let mut times = Times::default();
+        let content = {
+            let opened = FileToHash::open(&root, &real_name)?;
+            times.note_file(path.clone(), &opened.metadata);
+            opened.content(&mut Vec::new(), progress)?
+        };
+        let list = List::new(vec![Entry { path, kind: Kind::File(content) }])?;
+        Ok(Self::new(list, Origin::File(root, real_name)).with_times(&times))
     }
 
     /// The list of the set.
     #[must_use]
     pub const fn list(&self) -> &Arc<List> {
         &self.list
+    }
+
+    /// The encoded [`Times`] of its files, if it has any.
+    #[must_use]
+    pub fn times(&self) -> Option<&[u8]> {
+        self.times.as_deref()
     }
 
     /// What the ignore rules left out.
@@ -181,6 +198,10 @@ impl Scan {
         Self::new(list, Origin::Gathered(roots, elsewhere))
     }
 
+    pub(crate) fn with_times(self, times: &Times) -> Self {
+        Self { times: times.encode(&self.list), ..self }
+    }
+
     fn new(list: List, origin: Origin) -> Self {
         let mut places = Vec::new();
         for (index, entry) in list.entries().iter().enumerate() {
@@ -189,7 +210,7 @@ impl Scan {
         }
         places.sort_by(|left, right| left.hash(&list).cmp(right.hash(&list)));
         places.dedup_by(|later, earlier| later.hash(&list) == earlier.hash(&list));
-        Self { list: Arc::new(list), skipped: Skipped::default(), missing: Vec::new(), places, origin }
+        Self { list: Arc::new(list), skipped: Skipped::default(), missing: Vec::new(), times: None, places, origin }
     }
 
     fn place(&self, hash: PieceHash) -> Option<PieceLocation> {

@@ -6,6 +6,8 @@ mod directories;
 mod jobs;
 mod lists;
 #[cfg(target_os = "linux")]
+mod times;
+#[cfg(target_os = "linux")]
 mod workspaces;
 
 use std::collections::HashMap;

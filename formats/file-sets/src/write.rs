@@ -25,6 +25,10 @@ use crate::root::{DIRECTORY, Root};
 
 /// Blocks of this size that have only zeros become holes.
 const BLOCK_BYTES: usize = 4096;
+/// The mode of directories.
+pub(crate) const DIRECTORY_MODE: Mode = Mode::from_raw_mode(0o755);
+/// Between two times that are moved to the present. Programs that read times as floats see no smaller difference.
+const PRESENT_STEP_NS: i64 = 1_000;
 
 /// How [`write()`] treats a directory.
 #[derive(Clone, Copy, Default, Debug)]
@@ -44,7 +48,7 @@ pub fn write(root: &Root, list: &List, options: &WriteOptions, source: Source<'_
     write_with(root, list, options, Modes::Masked, source)
 }
 
-/// What becomes of the permissions that the files of a workspace have.
+/// What becomes of the permissions of directories, and of files with attributes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Modes {
     /// The umask applies, as to any new file.
@@ -85,8 +89,8 @@ struct Writer<'a> {
     present: OnceCell<Present>,
 }
 
-/// Moves times that lie in the future to just before now, in their order. They come from a machine whose clock is ahead, and
-/// `make` would take a file that is edited here for older than them.
+/// Moves times that lie in the future to just before now, in their order. They come from [`crate::Times::order`], or from
+/// a machine whose clock is ahead. `make` would take a file that is edited here for older than them.
 struct Present {
     now_ns: i64,
     /// Sorted, each once.
@@ -105,7 +109,7 @@ impl Present {
     fn time_for(&self, modified_ns: i64) -> Timespec {
         let from_last = self.future_ns.binary_search(&modified_ns).ok().map(|rank| self.future_ns.len() - rank);
         let from_last = from_last.map(|count| i64::try_from(count).expect("the number of entries is limited"));
-        let time_ns = from_last.map_or(modified_ns, |count| self.now_ns - count);
+        let time_ns = from_last.map_or(modified_ns, |count| self.now_ns - count * PRESENT_STEP_NS);
         Timespec { tv_sec: time_ns.div_euclid(NANOSECONDS), tv_nsec: time_ns.rem_euclid(NANOSECONDS) }
     }
 }
@@ -139,11 +143,14 @@ impl<'a> Writer<'a> {
     }
 
     fn open_or_create(&self, name: &[u8]) -> Result<OwnedFd, Errno> {
-        let is_new = match mkdirat(self.directory(), name, Mode::from_raw_mode(0o755)) {
+        let is_new = match mkdirat(self.directory(), name, DIRECTORY_MODE) {
             Err(Errno::EXIST) => false,
             made => made.map(|()| true)?,
         };
         let directory = openat(self.directory(), name, DIRECTORY, Mode::empty())?;
+        if is_new && self.modes == Modes::Exact {
+            fchmod(&directory, DIRECTORY_MODE)?;
+        }
         if let Some((uid, gid)) = self.owner().filter(|_| is_new) {
             fchown(&directory, uid, gid)?;
         }

@@ -70,7 +70,9 @@ impl<R: Records> Transaction<'_, R> {
     /// Answers a job that could start, or lets it wait for an equal one, or lets it run.
     pub(super) fn look_up(&mut self, mut record: JobRecord) {
         let CacheUse { time, is_forced, .. } = *record.cache().expect("the caller looked");
-        let request = self.request_key(self.spec(record.id));
+        let spec = self.spec(record.id);
+        let is_forced = is_forced || self.has_code_on_node(&spec);
+        let request = self.request_key(spec);
         let code = self.code_wanted(&record.demand).filter(|_| !is_forced);
         if let Some(entry) = code.and_then(|code| self.fresh_entry(request.entry(None, &code), time)) {
             return self.answer_from(record, entry);
@@ -114,6 +116,9 @@ impl<R: Records> Transaction<'_, R> {
         };
         let code = self.code_run(record, attempt.placed.node).ok_or(Unkept::CodeIsUnknown)?;
         let spec = self.spec(asked.0);
+        if self.has_code_on_node(&spec) {
+            return Err(Unkept::CodeIsOnNode);
+        }
         let tails: Tails = self.read(&tables::tails(record.id, attempt.placed.fence)).unwrap_or_default();
         if item.is_some() && spec.output_tail_bytes > 0 && tails.stdout.bytes.is_empty() && tails.stdout.dropped.0 > 0 {
             return Err(Unkept::OutputIsLost);

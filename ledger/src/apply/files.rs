@@ -3,7 +3,10 @@
 mod teams;
 mod workspace;
 
-use quorla_api::limits::{FILE_SETS_MAX, FILES_VERSIONS_MAX, SET_BYTES_MAX, SETS_REFERRED_MAX};
+use quorla_api::{
+    JobFiles, Payload,
+    limits::{FILE_SETS_MAX, FILES_VERSIONS_MAX, SET_BYTES_MAX, SET_TIMES_BYTES_MAX, SETS_REFERRED_MAX},
+};
 
 use crate::{
     apply::{
@@ -17,7 +20,7 @@ use crate::{
     defect::Defect,
     files::{
         BeginUpload, EXPIRED_SETS_MAX, FilesCommand, FilesDigest, FilesHead, FilesNameChange, FilesOutcome, FilesRef,
-        FilesRefusal, HOLD_MAX, HOLDS_MAX, NameRecord, NameVersion, OutputRecord, Owner, SetCount, SetRecord,
+        FilesRefusal, HOLD_MAX, HOLDS_MAX, NameRecord, NameVersion, OutputRecord, Owner, SetCount, SetRecord, SetTimes,
     },
     ids::{Fence, JobId, Principal, TeamId},
     ledger::Records,
@@ -28,7 +31,7 @@ use crate::{
     spec::{JobSpec, check::SpecFault},
     tables::{self, Key, Table},
     units::{Bytes, Millis},
-    version::KEEPS_NAMED_JOBS,
+    version::{GIVEN_FILES, KEEPS_NAMED_JOBS},
 };
 
 /// The upload numbers of a generation begin at a multiple of this, so that a restored cluster reuses no number of the
@@ -68,12 +71,24 @@ impl<R: Records> Transaction<'_, R> {
             }
             FilesCommand::HoldForBackup(backup, span) => Ok(self.hold_for_backup(backup, span)),
             FilesCommand::SaveWorkspace { job, fence, digest } => self.save_running_workspace(job, fence, digest),
+            FilesCommand::UpdateWorkspace { job, fence, digest } => self.update_workspace(job, fence, digest),
+            FilesCommand::NoteTimes(team, digest, times) => self.note_times(team, digest, times),
             FilesCommand::NoteBackup(note) => {
                 let cluster = self.cluster()?;
                 self.save_cluster(ClusterRecord { last_backup: Some(note), ..cluster });
                 Ok(Reply::Recorded)
             }
         }
+    }
+
+    /// R161: each team has its own times, so that none can change what the jobs of another one build.
+    fn note_times(&mut self, team: TeamId, digest: FilesDigest, times: Payload) -> Outcome {
+        self.committed(team, &digest.into())?;
+        let SetTimes(mut all) = self.read(&tables::set_times(digest)).unwrap_or_default();
+        all.retain(|(other, _)| *other != team && self.is_set_of(*other, digest));
+        all.push((team, times));
+        self.put(tables::set_times(digest), SetTimes(all));
+        Ok(Reply::Recorded)
     }
 
     /// R74: renews or ends the hold of one backup.
@@ -292,6 +307,10 @@ impl<R: Records> Transaction<'_, R> {
                 return Ok(self.answer_name(request, digest, newest));
             }
         };
+        // R162: a rollback also takes back the files that later versions were given.
+        let given = rollback_to
+            .and_then(|to| record.given_to(to))
+            .map_or_else(|| vec![set.digest.into()], <[JobFiles]>::to_vec);
         if let Some(same) = newest.filter(|newest| newest.digest == set.digest) {
             return Ok(self.answer_name(request, digest, same));
         }
@@ -303,13 +322,13 @@ impl<R: Records> Transaction<'_, R> {
             by: request.principal,
             rollback_to,
         };
-        self.add_files_version(request.team, record, added);
+        self.add_files_version(request.team, record, added, Some(given));
         Ok(self.answer_name(request, digest, added))
     }
 
     /// It has no versions if the name is new.
     fn name_record(&self, team: TeamId, name: &str) -> NameRecord {
-        let new = || NameRecord { name: name.to_owned(), versions: Vec::new() };
+        let new = || NameRecord { name: name.to_owned(), versions: Vec::new(), given: Vec::new() };
         self.read(&tables::files_name(team, name)).unwrap_or_else(new)
     }
 
@@ -321,9 +340,19 @@ impl<R: Records> Transaction<'_, R> {
         }
     }
 
-    fn add_files_version(&mut self, team: TeamId, mut record: NameRecord, added: NameVersion) {
+    /// Without `given`, the version has come from the same files as the one before.
+    fn add_files_version(
+        &mut self,
+        team: TeamId,
+        mut record: NameRecord,
+        added: NameVersion,
+        given: Option<Vec<JobFiles>>,
+    ) {
         record.versions.push(added);
         record.versions.drain(..record.versions.len().saturating_sub(FILES_VERSIONS_MAX));
+        if !self.replays_before(GIVEN_FILES) {
+            record.note_given(given);
+        }
         self.put(tables::files_name(team, &record.name), &record);
         self.stamp_sets([added.digest]);
         self.note_change(team, &Watched::Set(record.name), false);
@@ -346,6 +375,9 @@ impl<R: Records> Transaction<'_, R> {
             let Some(set) = self.set_record(digest).filter(|set| set.stamp <= seen || ignores_stamps) else { continue };
             self.delete(tables::file_set(digest));
             self.forget_set_teams(digest);
+            if self.exists(&tables::set_times(digest)) {
+                self.delete_uncounted(tables::set_times(digest));
+            }
             self.count_set(&set, |count, change| count - change);
             records += 1;
         }
@@ -411,12 +443,14 @@ pub(crate) fn check(command: &FilesCommand) -> Result<(), Refusal> {
         FilesCommand::Expire { sets, .. } => sets.len() <= EXPIRED_SETS_MAX,
         FilesCommand::ExpireOutput(attempts) => attempts.len() <= EXPIRED_SETS_MAX,
         FilesCommand::KeepFor(.., span) => span.0 <= quorla_api::limits::FILE_URL_MS_MAX,
+        FilesCommand::NoteTimes(.., times) => times.len() <= SET_TIMES_BYTES_MAX,
         FilesCommand::Keep(..)
         | FilesCommand::Commit { .. }
         | FilesCommand::Hold(_)
         | FilesCommand::HoldForBackup(..)
         | FilesCommand::NoteBackup(_)
         | FilesCommand::SaveWorkspace { .. }
+        | FilesCommand::UpdateWorkspace { .. }
         | FilesCommand::HoldForSchedule(_) => true,
     };
     if fits { Ok(()) } else { Err(Refusal::CommandIsTooLarge) }

@@ -89,6 +89,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         self.check_after(&spec)?;
         self.check_room_for_workspace(request.team, &spec)?;
+        self.check_files_for_workspace(request.team, &spec)?;
         let submitter = request.principal;
         let request = &request;
         self.accept(

@@ -140,6 +140,7 @@ impl Needs {
         });
         visit(tables, Table::FilesNames, false, |_, name: NameRecord| {
             name.versions.iter().for_each(|version| needs.note(version.digest, NEVER));
+            name.given_sets().for_each(|set| needs.note(set, NEVER));
         });
         visit(tables, Table::SavedOutputs, false, |_, output: OutputRecord| {
             let owner = output.job.whole();

@@ -466,6 +466,9 @@ impl FilesRefusal {
             Self::NoEarlierVersion => error(ErrorCode::InvalidRequest, "the name has no earlier version"),
             Self::WorkspaceIsInUse { job } => error(ErrorCode::JobHasNotEnded, &format!("it is the workspace of job {job}"))
                 .hint(format!("Wait for that job, or end it: quorla job cancel {job}")),
+            Self::WorkspaceHasOtherFiles => {
+                error(ErrorCode::InvalidRequest, quorla_api::OTHER_FILES).hint(quorla_api::OTHER_FILES_HINT)
+            }
         }
     }
 }

@@ -4,7 +4,8 @@ use quorla_ledger::{
     command::{Command, CreateToken, GraphSpec, Request, SubmitGraph},
     files::{
         BeginUpload, FilesCommand, FilesDigest, FilesHead, FilesNameChange, FilesOutcome, FilesRef, FilesRefusal,
-        HOLDS_MAX, NameRecord, Needs, OutputRecord, Owner, Payer, Saved, SetCount, SetRecord, SetSize, bytes_charged,
+        HOLDS_MAX, NameRecord, Needs, OutputRecord, Owner, Payer, Saved, SetCount, SetRecord, SetSize, SetTimes,
+        bytes_charged,
     },
     ids::{Fence, JobId, Principal, TeamId, TokenId},
     outcome::{Exit, Failure, StartFailure},
@@ -288,4 +289,20 @@ fn a_graph_with_named_sets_is_accepted_or_refused_whole_at_every_quota() {
     let mut accepted: Vec<_> = accepted.collect();
     accepted.dedup();
     assert_eq!(accepted, [0, 3]);
+}
+
+#[test]
+fn a_team_has_the_times_of_its_last_upload_until_the_set_expires() {
+    let (mut world, ..) = World::with_node(1);
+    let note = |team: TeamId, times: &str| Command::from(FilesCommand::NoteTimes(team, set(1), times.into()));
+    let unknown = Refusal::from(FilesRefusal::IsUnknown(set(1).into()));
+    assert_eq!(world.refused(note(TeamId::DEFAULT, "a")), unknown);
+    world.upload_set(1, Owner::Client(ALICE, TeamId::DEFAULT));
+    for times in ["a", "b"] {
+        world.run(note(TeamId::DEFAULT, times));
+    }
+    assert_eq!(world.refused(note(TeamId(2), "c")), unknown);
+    let read = [TeamId::DEFAULT, TeamId(2)].map(|team| SetTimes::read(&world.tables, team, set(1)).into_bytes());
+    assert_eq!(read, [b"b".to_vec(), Vec::new()]);
+    assert_eq!((world.expire_sets(0), world.count(Table::SetTimes)), (Vec::new(), 0));
 }

@@ -1,5 +1,6 @@
 //! Workspaces: whose turn it is, in which version a job starts, and who may change them (R145). The simulation has the faults.
 
+use quorla_api::WorkspaceFiles;
 use quorla_ledger::{
     command::{Command, Request, Submit},
     files::{FilesCommand, FilesDigest, FilesNameChange, FilesRefusal, NameRecord, Owner},
@@ -9,10 +10,11 @@ use quorla_ledger::{
     reply::Refusal,
     spec::JobSpec,
     token::{TokenLimits, TokenRefusal},
+    version::GIVEN_FILES,
 };
 
 use crate::{
-    build::{BOB, spec},
+    build::{ALICE, BOB, spec},
     world::World,
 };
 
@@ -24,7 +26,19 @@ fn in_workspace() -> JobSpec {
     spec(|spec| spec.program.options.workspace = Some("w".into()))
 }
 
+fn with_files(number: u8, choice: Option<WorkspaceFiles>) -> JobSpec {
+    let mut spec = in_workspace();
+    spec.program.options.files = vec![set(number).into()];
+    spec.program.options.workspace_files = choice;
+    spec
+}
+
 impl World {
+    fn refuses_files(&mut self, number: u8) {
+        let submit = Submit { request: self.request(), spec: with_files(number, None), seed: 0 };
+        assert_eq!(self.refused(Command::Submit(submit)), FilesRefusal::WorkspaceHasOtherFiles.into());
+    }
+
     fn end_in_workspace(&mut self, job: JobId, code: u8, number: u8) {
         self.upload_set(number, Owner::Job(job));
         let mut report = self.report(job, Exit::Code(code));
@@ -68,6 +82,51 @@ fn a_retry_with_recorded_steps_starts_where_they_began_unless_a_later_job_has_sa
     world.end_in_workspace(later, 0, 4);
     job = world.retried(job);
     assert_eq!(world.job(job).workspace_start(), Some(set(4)));
+}
+
+#[test]
+fn only_the_files_that_a_version_was_last_given_need_no_choice() {
+    let (mut world, ..) = World::with_node(9);
+    world.use_version(GIVEN_FILES);
+    [1, 2].into_iter().for_each(|number| world.upload_set(number, Owner::Client(ALICE, TeamId::DEFAULT)));
+    for spec in [with_files(1, None), with_files(1, None), in_workspace(), with_files(2, Some(WorkspaceFiles::Initial))]
+    {
+        let job = world.running(spec);
+        world.end_in_workspace(job, 0, 3);
+        world.refuses_files(2);
+    }
+
+    let job = world.running(with_files(2, Some(WorkspaceFiles::Update)));
+    let fence = world.job(job).state.placed().unwrap().fence;
+    world.upload_set(4, Owner::Job(job));
+    for _ in 0..2 {
+        world.run(FilesCommand::UpdateWorkspace { job, fence, digest: set(4) }.into());
+    }
+    assert_eq!(world.job(job).workspace_start(), Some(set(4)), "its steps start there too");
+    world.end_in_workspace(job, 0, 5);
+    assert_eq!(world.workspace_versions(), [(1, 3), (2, 4), (3, 5)]);
+    let late = FilesCommand::UpdateWorkspace { job, fence, digest: set(4) };
+    assert_eq!(world.refused(late.into()), Refusal::AttemptIsStale);
+    world.refuses_files(1);
+
+    let change = FilesNameChange::Rollback(Some(1));
+    let request = world.request();
+    world.run(FilesCommand::ChangeName { request, name: "w".into(), change }.into());
+    world.refuses_files(2);
+    world.expire_ended(|_| true);
+    assert_eq!(world.expire_sets(0), [1, 2, 3, 4, 5], "an update needs the files that were given");
+    world.running(with_files(1, None));
+}
+
+#[test]
+fn a_workspace_of_an_older_release_takes_files_only_with_a_choice() {
+    let (mut world, ..) = World::with_node(9);
+    world.upload_set(1, Owner::Client(ALICE, TeamId::DEFAULT));
+    let job = world.running(with_files(1, None));
+    world.end_in_workspace(job, 0, 2);
+    assert_eq!(NameRecord::read(&world.tables, TeamId::DEFAULT, "w").unwrap().given, []);
+    world.use_version(GIVEN_FILES);
+    world.refuses_files(1);
 }
 
 #[test]

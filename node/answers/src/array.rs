@@ -16,7 +16,7 @@ use crate::{
     refuse,
     result::IndexedResult,
     scope::Scope,
-    submit::{check_job, seed, submitted},
+    submit::{check_new_job, seed, submitted},
     view::array::{status, why_array_waits},
 };
 
@@ -39,7 +39,7 @@ impl ArrayAnswers {
             TaskSet::Range { first, last } => command::Tasks::Range { first, last },
             TaskSet::Items { count, digest } => command::Tasks::Items { count, digest },
         };
-        check_job(&submit.job)?;
+        check_new_job(&submit.job)?;
         if submit.job.restart != Restart::OnFailure || submit.job.key.is_some() {
             let message = "submit an array: it can't have a `key`, or another `restart` than `on_failure`";
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint("Submit each task as a job."));

@@ -102,7 +102,10 @@ impl DefinitionAnswers {
         asked: ApplyDefinition,
     ) -> ApiResult<DefinitionReply> {
         let ApplyDefinition { request_id, definition, dry_run, idempotency_key: key, if_version } = asked;
-        definition.check().map_err(|fault| refuse::mistake(attempt, &definition, fault))?;
+        definition
+            .check()
+            .and_then(|()| definition.check_new())
+            .map_err(|fault| refuse::mistake(attempt, &definition, fault))?;
         let name = &definition.name;
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
         let record = reading.definition(name)?.unwrap_or_default();

@@ -6,6 +6,7 @@ mod names;
 mod owner;
 pub(super) mod pieces;
 mod tar;
+mod times;
 
 use std::{
     collections::HashMap,
@@ -93,6 +94,10 @@ impl FileAnswers {
                 files.put_pieces(scope.team, pieces).await.map(|()| FilesReply::Put)?
             }
             FilesRequest::Commit(root) => FilesReply::Commit(files.commit(root, Owner::Client(by, scope.team)).await?),
+            FilesRequest::PutTimes { digest, times } => {
+                self.put_times(scope, digest, times).await.map(|()| FilesReply::Put)?
+            }
+            FilesRequest::ReadTimes(digest) => FilesReply::Part(self.read_times(scope, digest).await?),
             FilesRequest::Info(set) => FilesReply::Info(self.file_set(scope, &set).await?),
             FilesRequest::ReadList { digest, offset } => {
                 self.file_set(scope, &digest.into()).await?;

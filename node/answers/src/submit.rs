@@ -166,12 +166,18 @@ impl SubmitCommand {
 }
 
 fn command_of(scope: Scope, Submit { job_id, mut job }: Submit) -> ApiResult<SubmitCommand> {
-    check_job(&job)?;
+    check_new_job(&job)?;
     let request = scope.traced_request(job_id, job.idempotency_key.take(), job.traceparent);
     let mut spec = convert::spec(job);
     spec.demand.team = scope.team;
     let command = Command::Submit(command::Submit { request, spec, seed: seed() });
     Ok(SubmitCommand { job: job_id, command: Box::new(command) })
+}
+
+/// As [`check_job`], for a job that is no step. R160: a step whose code is unknown runs without the cache, because its program
+/// may be under way.
+pub(crate) fn check_new_job(job: &JobRequest) -> ApiResult<()> {
+    check_job(job).and_then(|()| job.check_cached_code())
 }
 
 /// Checks what the ledger does not, as the client library does: fields that a function call may not have, arguments that

@@ -1,5 +1,6 @@
 //! Copies file sets into the directory of an attempt, and stores what the attempt has made (R70, R71).
 
+mod times;
 mod workspace;
 
 use std::{
@@ -13,13 +14,12 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use quorla_actors::kind::process::{AttemptFiles, LaidOut, NoFiles, SavedPaths, SavedWorkspace, Saver};
+use quorla_actors::kind::process::{AttemptFiles, LaidOut, NoFiles, SavedPaths, SavedWorkspace, Saver, WantedFiles};
 use quorla_api::{
-    ErrorBody, FilesDigest, FilesFrom, FilesRef, LARGE_INPUT_PATH, LARGE_RESULT_PATH, Saved, amount::size,
-    program::ProgramOptions,
+    ErrorBody, FilesDigest, FilesFrom, FilesRef, LARGE_INPUT_PATH, LARGE_RESULT_PATH, Payload, Saved, amount::size,
 };
 use quorla_client::files::{
-    self, Entry, Links, List, Piece, Root, Scan, SetPath, Source, WriteOptions,
+    self, Layer, Links, List, Piece, Root, Scan, SetPath, Source, Times, WriteOptions,
     job::{Given, JobDirectory, Saving, Start},
 };
 use quorla_ledger::{
@@ -37,7 +37,8 @@ use crate::{
     guard::{Thresholds, space_at},
     workspace_copies::WorkspaceCopies,
 };
-use workspace::WorkspaceInUse;
+use times::RecentTimes;
+use workspace::{FetchedUpdate, WorkspaceInUse};
 
 /// How long a fetch is repeated here, for example during an election. Then the job may run elsewhere.
 const FETCH_RETRIES_FOR: Duration = Duration::from_secs(20);
@@ -50,6 +51,7 @@ pub struct Workspaces {
     files: Files,
     room: DiskAllowance,
     copies: Arc<WorkspaceCopies>,
+    times: RecentTimes,
     save_workspace_every: Duration,
 }
 
@@ -66,14 +68,16 @@ struct Sets {
     input: Option<Fetched>,
     /// Set if the job has the option `workspace`.
     workspace: Option<Arc<WorkspaceInUse>>,
+    /// Set if the layers update it.
+    update: Option<FetchedUpdate>,
 }
 
 /// One of the sets in `files`.
 struct FetchedLayer {
     set: Fetched,
     under: Option<SetPath>,
-    /// Whether an earlier job has saved it.
-    is_saved: bool,
+    /// The encoded times of its files; empty if it has none.
+    times: Arc<Payload>,
     /// The step of the same run that has saved it, and the sets that say what that has removed.
     from: Option<FilesFrom>,
     removed: Vec<Fetched>,
@@ -85,6 +89,8 @@ struct DirectorySaver {
     /// The files that it was given. Those that are gone from its saved paths count as removed.
     given: Arc<List>,
     workspace: Option<Arc<WorkspaceInUse>>,
+    /// The team of its job, if the ledger takes the times of what it saves.
+    times_for: Option<TeamId>,
 }
 
 impl Workspaces {
@@ -95,6 +101,7 @@ impl Workspaces {
             files,
             room: DiskAllowance { thresholds, directory_bytes_max: config.limits.directory_per_job_bytes },
             copies: Arc::new(WorkspaceCopies::new(config, sealer)),
+            times: RecentTimes::default(),
             save_workspace_every: config.files.save_workspace_every,
         }
     }
@@ -110,12 +117,16 @@ impl Workspaces {
         patiently(|| self.files.fetch(digest)).await
     }
 
-    async fn fetch_all(&self, team: TeamId, options: &ProgramOptions, directory: &Workspace) -> Result<Sets, NoFiles> {
-        let mut sets = Sets { layers: Vec::new(), input: None, workspace: None };
+    async fn fetch_all(&self, attempt: WantedFiles<'_>, directory: &Workspace) -> Result<Sets, NoFiles> {
+        let WantedFiles { team, options, .. } = attempt;
+        let mut sets = Sets { layers: Vec::new(), input: None, workspace: None, update: None };
         if let Some(lasting) = directory.lasting() {
             sets.workspace = Some(Arc::new(WorkspaceInUse::new(self.copies.take(lasting).await)));
         }
         let in_place = sets.workspace.as_ref().and_then(|workspace| workspace.version(directory));
+        if let Some(update) = attempt.update {
+            sets.update = Some(self.fetch_update(team, update, in_place).await?);
+        }
         for (position, wanted) in (0_u32..).zip(&options.files) {
             let under = SetPath::parse(wanted.under.as_deref().unwrap_or_default()).map_err(not_written)?;
             let from = options.files_from.iter().find(|from| from.layer == position).cloned();
@@ -123,7 +134,6 @@ impl Workspaces {
             for digest in from.as_ref().map(|from| from.removed.clone()).unwrap_or_default() {
                 removed.push(self.fetch(team, &FilesRef::Digest(digest)).await?);
             }
-            let is_saved = from.is_some() || matches!(wanted.set, FilesRef::SavedBy(_));
             let mut set = wanted.set.clone();
             if let FilesRef::SavedBy(job) = wanted.set {
                 let saved = patiently(|| self.files.info(team, &wanted.set)).await?;
@@ -138,7 +148,8 @@ impl Workspaces {
                 Some(version) => patiently(|| self.files.fetch_on_demand(version)).await?,
                 None => self.fetch(team, &set).await?,
             };
-            sets.layers.push(FetchedLayer { set, under, is_saved, from, removed });
+            let times = self.times.of(&self.files, attempt, set.list()).await?;
+            sets.layers.push(FetchedLayer { set, under, times, from, removed });
         }
         if let Some(digest) = options.large_input {
             sets.input = Some(self.fetch(team, &FilesRef::Digest(digest)).await?);
@@ -150,18 +161,22 @@ impl Workspaces {
 impl AttemptFiles for Workspaces {
     fn lay_out<'a>(
         &'a self,
-        team: TeamId,
-        options: &'a ProgramOptions,
+        wanted: WantedFiles<'a>,
         workspace: Arc<Workspace>,
     ) -> BoxFuture<'a, Result<LaidOut, NoFiles>> {
         Box::pin(async move {
-            let sets = self.fetch_all(team, options, &workspace).await?;
+            let sets = self.fetch_all(wanted, &workspace).await?;
             let room = self.room;
             let in_use = sets.workspace.clone();
-            let (start, input) = until_dropped(move |dropped| sets.write(&workspace, room, dropped)).await?;
-            let given = if options.save.is_empty() { Arc::default() } else { start.with_removed };
-            let saver = Box::new(DirectorySaver { files: self.files.clone(), given, workspace: in_use });
-            Ok(LaidOut { input, saver, has_times: start.list.has_attributes() })
+            let directory = Arc::clone(&workspace);
+            let (start, input) = until_dropped(move |dropped| sets.write(&directory, room, dropped)).await?;
+            let given = if wanted.options.save.is_empty() { Arc::default() } else { start.with_removed };
+            let times_for = wanted.has_times.then_some(wanted.team);
+            let saver = Box::new(DirectorySaver { files: self.files.clone(), given, workspace: in_use, times_for });
+            if wanted.update.is_some() {
+                saver.save_update(wanted.job, wanted.fence, workspace).await?;
+            }
+            Ok(LaidOut { input, saver })
         })
     }
 
@@ -216,12 +231,20 @@ impl DirectorySaver {
     async fn put(&self, job: JobId, scan: Scan, until: Instant) -> Result<FilesDigest, String> {
         let scan = Arc::new(scan);
         loop {
-            match self.files.put(Arc::<Scan>::clone(&scan), Owner::Job(job)).await {
+            match self.try_put(job, &scan).await {
                 Ok(set) => return Ok(set),
                 Err(error) if is_temporary(&error) && Instant::now() < until => sleep(RETRY_PAUSE).await,
                 Err(error) => return Err(error.message),
             }
         }
+    }
+
+    async fn try_put(&self, job: JobId, scan: &Arc<Scan>) -> Result<FilesDigest, ErrorBody> {
+        let set = self.files.put(Arc::<Scan>::clone(scan), Owner::Job(job)).await?;
+        if let Some((team, times)) = self.times_for.zip(scan.times()) {
+            self.files.note_times(team, set, Payload::from(times)).await?;
+        }
+        Ok(set)
     }
 }
 
@@ -266,25 +289,23 @@ impl Sets {
     ) -> Result<(Start, Option<OwnedFd>), NoFiles> {
         let mut source =
             |piece| if dropped.is_cancelled() { Err(io::Error::other("it was stopped")) } else { self.read(piece) };
-        let start = self.start(&mut source).map_err(not_written)?;
+        let mut start = self.start(&mut source).map_err(not_written)?;
+        // The links of a workspace may lead anywhere. R71: the node follows none.
+        let links = if start.list.has_attributes() || self.workspace.is_some() { Links::Any } else { Links::Inside };
+        start.list = self.ordered(start.list);
+        if let Some(update) = &self.update {
+            start.list = Arc::new(update.with_changes_in(&start.list).map_err(not_written)?);
+            start.with_removed = Arc::clone(&start.list);
+        }
         let input_bytes = self.input.as_ref().map_or(0, |input| stored_bytes(input.list()));
         let in_use = self.workspace.as_ref().zip(workspace.lasting());
         let lacking = in_use.and_then(|(in_use, path)| in_use.clear_for(path, workspace.owner(), &start.list));
         let lacking = lacking.as_ref().unwrap_or(&*start.list);
         room.check(workspace, stored_bytes(&start.list) + input_bytes, stored_bytes(lacking) + input_bytes)?;
-        let has_attributes = start.list.has_attributes();
-        // The links of a workspace may lead anywhere. R71: the node follows none.
-        let links = if has_attributes || in_use.is_some() { Links::Any } else { Links::Inside };
         let options = WriteOptions { owner: workspace.owner(), links, replace: false };
         workspace.create(|directory| -> Result<(), NoFiles> {
             let root = root(directory);
             files::job::write(&root, lacking, &options, &mut source).map_err(not_written)?;
-            // A node that is not root may be unable to change a file that it has given away.
-            if !has_attributes
-                && let Err(error) = files::job::backdate(&root, &start.list, &|it| self.is_made_by_job(it), &mut source)
-            {
-                tracing::warn!(%error, "results of an earlier build may look current");
-            }
             self.workspace.iter().for_each(|in_use| in_use.note_written(&root, Arc::clone(&start.list)));
             Ok(())
         })?;
@@ -317,20 +338,24 @@ impl Sets {
         files::job::start(&given)
     }
 
-    /// Whether an earlier job has made this file, and has not only passed it on. Its sources have not changed since.
-    fn is_made_by_job(&self, entry: &Entry) -> bool {
-        let has_it = |layer: &&FetchedLayer| {
-            let path = layer.under.as_ref().map_or_else(|| Some(entry.path.clone()), |it| entry.path.relative_to(it));
-            path.is_some_and(|path| layer.set.list().get(&path).is_some_and(|own| own.kind == entry.kind))
-        };
-        self.layers.iter().filter(has_it).all(|layer| layer.is_saved)
+    /// R161: the list from which the files are written in the order of their times.
+    fn ordered(&self, list: Arc<List>) -> Arc<List> {
+        if self.layers.iter().all(|layer| layer.times.is_empty()) {
+            return list;
+        }
+        let mut times = Times::default();
+        for layer in &self.layers {
+            times.add(Layer { list: layer.set.list(), under: layer.under.as_ref() }, layer.times.as_bytes());
+        }
+        Arc::new(times.order(&list))
     }
 
     /// Any set finds an intact piece on this node, but only one that contains a damaged piece can fetch it again.
     fn read(&self, piece: Piece) -> io::Result<Bytes> {
         let mut read = Err(io::ErrorKind::NotFound.into());
         let removed = self.layers.iter().flat_map(|layer| &layer.removed);
-        for set in self.layers.iter().map(|layer| &layer.set).chain(removed).chain(&self.input) {
+        let version = self.update.iter().map(|update| &update.version);
+        for set in self.layers.iter().map(|layer| &layer.set).chain(version).chain(removed).chain(&self.input) {
             read = read.or_else(|_: io::Error| set.read(piece));
         }
         read

@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use quorla_api::FilesDigest;
 use quorla_file_sets::job::Known;
 use quorla_ledger::disk::DiskLevel;
 use quorla_node_base::{config::Config, metrics};
@@ -53,7 +54,14 @@ type Slot = Arc<tokio::sync::Mutex<Option<KeptCopy>>>;
 /// A directory as a job has left it.
 #[derive(Debug)]
 pub(crate) struct KeptCopy {
-    pub(crate) known: Arc<Known>,
+    /// The files as the node has written them for that job. R163: those that the job has made or changed are not used again.
+    pub(crate) written: Arc<Known>,
+    /// The version that the job has saved, if few of its files differ from those.
+    pub(crate) version: Option<FilesDigest>,
+    /// The size of the directory's files.
+    pub(crate) content_bytes: u64,
+    /// Its entries, or those of `written` if they are more.
+    pub(crate) entries: usize,
     /// The user and group of its files, if they are not the node's.
     pub(crate) owner: Option<(u32, u32)>,
     pub(crate) since: Instant,
@@ -119,12 +127,12 @@ impl WorkspaceCopies {
         for (directory, slot) in slots {
             let Ok(mut held) = slot.try_lock() else { continue };
             let fits = |copy: &&KeptCopy| {
-                let has_room = bytes + copy.bytes() <= bytes_max && entries + copy.entries() <= ENTRIES_MAX;
+                let has_room = bytes + copy.bytes() <= bytes_max && entries + copy.entries <= ENTRIES_MAX;
                 has_room && copy.since.elapsed() < IDLE_MAX
             };
             if let Some(copy) = held.as_ref().filter(fits) {
                 bytes += copy.bytes();
-                entries += copy.entries();
+                entries += copy.entries;
                 continue;
             }
             *held = None;
@@ -144,12 +152,8 @@ impl WorkspaceCopies {
 }
 
 impl KeptCopy {
-    fn entries(&self) -> usize {
-        self.known.list().entries().len()
-    }
-
     /// With the directory itself, so it is never 0.
     fn bytes(&self) -> u64 {
-        self.known.list().bytes() + (self.entries() as u64 + 1) * ENTRY_BYTES
+        self.content_bytes + (self.entries as u64 + 1) * ENTRY_BYTES
     }
 }

@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use quorla_api::limits::PIECES_BYTES_MAX;
 use quorla_api::{ErrorBody, FileSet, FilesCommit, FilesDigest, FilesRef, Payload, PieceHash};
-use quorla_ledger::files::{FilesCommand, Owner};
+use quorla_ledger::files::{FilesCommand, Owner, SetTimes};
 use quorla_ledger::ids::{Fence, JobId, TeamId};
 use quorla_platform::codec::encode;
 use quorla_platform::transport::question::{self, PeerQuestion, QuestionError};
@@ -73,6 +73,12 @@ pub(crate) enum Ask {
     },
     /// Records what a running attempt has saved of its workspace.
     SaveWorkspace(JobId, Fence, FilesDigest),
+    // The rest is asked only once the ledger uses version 5.
+    /// Records the version with which an attempt has updated its workspace.
+    UpdateWorkspace(JobId, Fence, FilesDigest),
+    /// Records the times of a set's files.
+    NoteTimes(TeamId, FilesDigest, Payload),
+    Times(TeamId, FilesDigest),
 }
 
 impl PeerQuestion for Ask {
@@ -96,6 +102,7 @@ pub(crate) enum Told {
     Commit(FilesCommit),
     SavedOutput(Option<FilesDigest>),
     Lacking(Vec<FilesDigest>),
+    Times(Payload),
 }
 
 impl Store {
@@ -210,6 +217,17 @@ impl Store {
                     let command = FilesCommand::SaveWorkspace { job, fence, digest };
                     self.change("save a workspace", command).await.map(|_| Told::Done)?
                 }
+                Ask::UpdateWorkspace(job, fence, digest) => {
+                    let command = FilesCommand::UpdateWorkspace { job, fence, digest };
+                    self.change("update a workspace", command).await.map(|_| Told::Done)?
+                }
+                Ask::NoteTimes(team, digest, times) => self
+                    .change("upload files", FilesCommand::NoteTimes(team, digest, times))
+                    .await
+                    .map(|_| Told::Done)?,
+                Ask::Times(team, digest) => {
+                    Told::Times(SetTimes::read(&self.0.cluster.view(true).await?, team, digest))
+                }
                 Ask::CheckUrl(signed) => self.0.cluster.check_url(&signed).await.map(|()| Told::Done)?,
             })
         };
@@ -245,7 +263,7 @@ mod tests {
         let digest: FilesDigest = decode(&DIGEST).unwrap();
         let (from, from_bytes) = peer();
         let owner = Owner::Job(JobId(9));
-        let rows: [(Ask, &[&[u8]]); 15] = [
+        let rows: [(Ask, &[&[u8]]); 18] = [
             (Ask::Root { digest, from: Some(from.clone()) }, &[&[0], &DIGEST, &[1], &from_bytes]),
             (Ask::Pieces { hashes: hashes(), of: Some(digest) }, &[&[1, 1], &HASH, &[1], &DIGEST]),
             (Ask::Push(vec!["x".into()]), &[&[2, 1, 1, b'x']]),
@@ -261,6 +279,9 @@ mod tests {
             (Ask::PassOn { hashes: hashes(), of: digest }, &[&[12, 1], &HASH, &DIGEST]),
             (Ask::Lacking { after: Some(digest) }, &[&[13, 1], &DIGEST]),
             (Ask::SaveWorkspace(JobId(9), Fence(7), digest), &[&[14, 9, 7], &DIGEST]),
+            (Ask::UpdateWorkspace(JobId(9), Fence(7), digest), &[&[15, 9, 7], &DIGEST]),
+            (Ask::NoteTimes(TeamId(2), digest, "x".into()), &[&[16, 2], &DIGEST, &[1, b'x']]),
+            (Ask::Times(TeamId(2), digest), &[&[17, 2], &DIGEST]),
         ];
         for (question, expected) in rows {
             assert_eq!(encode(&question).unwrap(), expected.concat(), "{question:?}");
@@ -270,7 +291,7 @@ mod tests {
     #[test]
     fn answers_keep_their_bytes() {
         let (fetcher, fetcher_bytes) = peer();
-        let rows: [(Told, &[&[u8]]); 9] = [
+        let rows: [(Told, &[&[u8]]); 10] = [
             (Told::Done, &[&[0]]),
             (Told::Root { root: hashes(), fetchers: vec![fetcher] }, &[&[1, 1], &HASH, &[1], &fetcher_bytes]),
             (Told::Pieces(vec!["x".into()]), &[&[2, 1, 1, b'x']]),
@@ -280,6 +301,7 @@ mod tests {
             (Told::Commit(FilesCommit::Copying), &[&[6, 2]]),
             (Told::SavedOutput(Some(decode(&DIGEST).unwrap())), &[&[7, 1], &DIGEST]),
             (Told::Lacking(vec![decode(&DIGEST).unwrap()]), &[&[8, 1], &DIGEST]),
+            (Told::Times("x".into()), &[&[9, 1, b'x']]),
         ];
         for (told, expected) in rows {
             let answer = Result::Ok(told);

@@ -95,6 +95,43 @@ impl Store {
         self.ask_holder(Ask::SaveWorkspace(job, fence, digest)).await.map(drop)
     }
 
+    /// R162: makes a committed set the version in which an attempt starts.
+    ///
+    /// # Errors
+    /// As [`Store::save_workspace`].
+    pub async fn update_workspace(
+        &self,
+        job: JobId,
+        fence: Fence,
+        digest: FilesDigest,
+    ) -> std::result::Result<(), ErrorBody> {
+        self.ask_holder(Ask::UpdateWorkspace(job, fence, digest)).await.map(drop)
+    }
+
+    /// R161: records the encoded times of a set's files. The ledger must use the version that has them.
+    ///
+    /// # Errors
+    /// When the team has no such set, or there is no majority.
+    pub async fn note_times(
+        &self,
+        team: TeamId,
+        digest: FilesDigest,
+        times: Payload,
+    ) -> std::result::Result<(), ErrorBody> {
+        self.ask_holder(Ask::NoteTimes(team, digest, times)).await.map(drop)
+    }
+
+    /// The times that the team has last recorded; empty if it has none.
+    ///
+    /// # Errors
+    /// When there is no majority.
+    pub async fn times(&self, team: TeamId, digest: FilesDigest) -> std::result::Result<Payload, ErrorBody> {
+        match self.ask_holder(Ask::Times(team, digest)).await? {
+            Told::Times(times) => Ok(times),
+            _ => Err(unexpected()),
+        }
+    }
+
     /// R68: the set, if this team has it; then it is kept as if it had just been uploaded. `bytes` are those of its pieces.
     ///
     /// # Errors

@@ -13,9 +13,35 @@ async fn result_of(shell: &Shell, step: &str) -> Value {
     serde_json::from_str(&exits(shell, 0, &format!("job logs {step}")).await.stdout).unwrap()
 }
 
-async fn is_cached(shell: &Shell) -> bool {
-    let shown = exits(shell, 0, "job info etl/transform/0 -o json").await.stdout;
+async fn is_cached(shell: &Shell, step: &str) -> bool {
+    let shown = exits(shell, 0, &format!("job info {step} -o json")).await.stdout;
     serde_json::from_str::<Value>(&shown).unwrap()["cached_from"].is_string()
+}
+
+/// R160, R162
+async fn no_definition_gives_stale_results(shell: &Shell) {
+    let daily = r#"name = "daily"
+    on = { schedule = "0 3 * * *" }
+    cache = "1d"
+    steps = [
+      { name = "report", command = ["sh", "-c", "echo \\\"$QUORLA_DUE_DATE\\\""] },
+      { name = "shared", command = ["sh", "-c", "echo \\\"$QUORLA_DUE_DATE\\\""], ignore_trigger = true },
+    ]"#;
+    applies(shell, 0, daily, &[]).await;
+    exits(shell, 0, "definition pause daily").await;
+    for day in ["2026-07-01", "2026-07-02"] {
+        exits(shell, 0, &format!("definition run daily --due {day} --wait")).await;
+        assert_eq!(result_of(shell, "daily/report").await, day);
+        assert_eq!(result_of(shell, "daily/shared").await, "");
+    }
+    assert!(is_cached(shell, "daily/shared").await);
+    exits(shell, 2, "job run --cache 1d -C /tmp -- true").await.has(&["can't notice changes of /tmp"]);
+    for (keys, words) in [
+        ("cache = '1d'\nworking_directory = '/tmp'", "can't notice changes of /tmp"),
+        ("workspace = 'w'\nfiles = 'set:code'", "workspace_files"),
+    ] {
+        applies(shell, 2, &format!("name = 'stale'\ncommand = ['true']\n{keys}"), &[]).await.has(&[words]);
+    }
 }
 
 #[tokio::test]
@@ -43,11 +69,11 @@ async fn the_example_etl_runs_as_written_and_its_scripts_are_part_of_its_version
         assert_eq!(result_of(&shell, "etl/report").await, json!([totals, "eu", 1_782_865_800_000_u64]));
         exits(&shell, 0, "definition run etl --due 2026-07-01 --wait").await;
         assert_eq!(result_of(&shell, "etl/load").await, totals);
-        assert!(is_cached(&shell).await);
+        assert!(is_cached(&shell, "etl/transform/0").await);
         for forced in ["job retry etl --from transform", "definition run etl --due 2026-07-01 --no-cache"] {
             exits(&shell, 0, forced).await;
             exits(&shell, 0, "job wait etl").await;
-            assert!(!is_cached(&shell).await, "{forced}");
+            assert!(!is_cached(&shell, "etl/transform/0").await, "{forced}");
         }
 
         let backfill = "schedule backfill etl --from 2026-07-01 --to 2026-07-02";
@@ -61,6 +87,7 @@ async fn the_example_etl_runs_as_written_and_its_scripts_are_part_of_its_version
         assert_eq!(result_of(&shell, "etl/report").await[0]["cents"], 1450);
     };
     Worker::new(trial.cluster.options()).handle("report", report).run(runs).await.unwrap();
+    no_definition_gives_stale_results(&shell).await;
     exits(&shell, 2, "definition run etl --param regoin=us").await.has(&["no parameter regoin; it has region"]);
 
     std::fs::remove_file(copy.path().join("load.sh")).unwrap();

@@ -149,17 +149,22 @@ async fn a_part_of_the_files_of_a_job_is_refused_unless_it_is_asked_for() {
 }
 
 #[tokio::test]
-async fn make_builds_again_what_was_built_before_the_upload() {
+async fn make_builds_exactly_what_it_would_build_at_home() {
     let (trial, user) = start().await;
-    user.write("Makefile", "prog: main.o\n\tcc -o $@ $^\n$(addsuffix .txt,z): main.c\n\tcp $< $@\n");
-    user.write("main.c", "int main(void) { return 1; }");
-    user.exits(0, "make -s prog z.txt").await;
-    user.write("main.c", "int main(void) { return 2; }");
-    user.exits(2, "quorla job run --files . -- sh -c 'make -s && ./prog'").await;
-    // What a job has built is current, so a later one needs no compiler.
-    let script = "first=$(quorla job submit --files . --save prog -- sh -c 'make -s; echo >> prog')
-        quorla job run --after $first --files . --files job:$first -- test ! prog -ot main.c";
-    user.exits(0, script).await;
-    user.exits(0, "quorla job run --files . -- make z.txt").await.has(&["File sets have no times"]);
+    // In the order of their names, the results would be newer than their sources.
+    user.write("Makefile", "include rules.mk\nall: $(patsubst %.in,%.out,$(wildcard *.in))\n");
+    user.write("rules.mk", "%.out: %.in\n\t@cp $< $@; echo built $@\n");
+    let script = "echo old | tee a.in a.out b.in b.out >/dev/null
+        touch -d 2020-01-01 b.in; touch -d 2021-01-01 a.out b.out; echo new > a.in
+        quorla job run --files . -- make
+        quorla file put . --name project >/dev/null
+        quorla job run --files project --save . -- touch passed-on
+        quorla job run --files job:last --save a.out -- make
+        quorla job run --files . --files job:last -- make -s";
+    assert_eq!(user.prints(script).await, "built a.out\nbuilt a.out");
+    // Equal content is the same set for the cache, and gets the times of its last upload.
+    let script = "quorla job run --cache 1h --files . -- make; touch b.in
+        quorla job run --cache 1h --files . -- make; quorla job run --files . -- make";
+    assert_eq!(user.prints(script).await, "built a.out\nbuilt a.out\nbuilt a.out\nbuilt b.out");
     trial.stop().await;
 }

@@ -95,7 +95,9 @@ async fn git_npm_a_venv_and_make_continue_on_any_node_and_in_a_download() {
     user.write("check", CHECK);
     let run = r#"quorla job run --workspace w --env PATH="$PATH""#;
     user.exits(0, &format!("{run} --files . -- sh -e fill")).await;
-    let script = format!("{run} --files fill -- sh -ec 'sh -e check; .venv/bin/pip --version >/dev/null'");
+    let script = format!(
+        "{run} --files fill --workspace-files initial -- sh -ec 'sh -e check; .venv/bin/pip --version >/dev/null'"
+    );
     assert_eq!(user.prints(&script).await, CHECKED);
 
     use_node(&trial, &user, 1).await;
@@ -144,6 +146,36 @@ async fn each_job_adds_one_version_however_it_ends() {
     );
     assert_eq!(user.prints(&script).await, "failed\nlog\nmade");
     user.exits(0, "! quorla array submit --tasks 1-2 --workspace w -- true").await.has(&["can't have a workspace"]);
+    trial.stop().await;
+}
+
+#[tokio::test]
+async fn changed_files_are_refused_or_laid_over_and_a_rollback_leaves_no_trace() {
+    let (trial, user) = start(settings(1)).await;
+    user.write("Makefile", "out: in\n\t@cp in out\n");
+    user.write("in", "one\n");
+    user.write("notes", "mine\n");
+    let run = "quorla job run --workspace w --files .";
+    let script = format!("{run} -- sh -ec 'make -s; echo its > notes'; {run} -- cat out notes");
+    assert_eq!(user.prints(&script).await, "one\nits");
+    user.write("in", "two\n");
+    user.exits(0, &format!("! {run} -- true")).await.has(&["its files differ", "--workspace-files update"]);
+    // The node decides for a step.
+    let script = "! quorla job run --files . -- quorla step s --workspace w -- true";
+    user.exits(0, script).await.has(&["its files differ"]);
+    let script = format!(
+        "{run} --workspace-files initial -- cat in
+        {run} --workspace-files update -- sh -ec 'make -s; quorla step s -- cat in'
+        {run} -- cat out notes"
+    );
+    assert_eq!(user.prints(&script).await, "one\ntwo\ntwo\nits");
+
+    let run = "quorla job run --workspace links --";
+    let script = format!(
+        "{run} sh -ec 'echo same > a; cp -p a b'; {run} sh -ec 'ln -f a b; touch linked'
+        quorla file rollback links >/dev/null; {run} sh -ec 'echo other > a; cat b; ls'"
+    );
+    assert_eq!(user.prints(&script).await, "same\na\nb");
     trial.stop().await;
 }
 

@@ -3,7 +3,7 @@
 use std::{fmt, os::fd::OwnedFd, sync::Arc, time::Duration};
 
 use futures::future::BoxFuture;
-use quorla_api::{FilesDigest, Saved, program::ProgramOptions};
+use quorla_api::{FilesDigest, JobFiles, Saved, program::ProgramOptions};
 use quorla_ledger::{
     ids::{Fence, JobId, TeamId},
     outcome::{AttemptEnd, Exit, StartFailure, Tails},
@@ -12,16 +12,13 @@ use quorla_processes::agent::Workspace;
 
 /// Begins the line that [`conclude`] adds to the tail of stderr.
 const NOT_SAVED: &str = "quorla: its files could not be saved: ";
-const UP_TO_DATE: &str = "make has built nothing. File sets have no times, so it can't see that a source is newer than a file \
-    that was built before the upload; leave such files out, or run make -B";
 
 /// Where attempts get their files, and leave them. Dropping a future stops its work.
 pub trait AttemptFiles: fmt::Debug + Send + Sync {
-    /// Creates the workspace with the sets in `files`, whose names and jobs are those of `team`.
+    /// Creates the workspace with the sets in `files`.
     fn lay_out<'a>(
         &'a self,
-        team: TeamId,
-        options: &'a ProgramOptions,
+        wanted: WantedFiles<'a>,
         workspace: Arc<Workspace>,
     ) -> BoxFuture<'a, Result<LaidOut, NoFiles>>;
 
@@ -52,14 +49,38 @@ pub trait Saver: Send + Sync {
     ) -> BoxFuture<'_, Result<(), String>>;
 }
 
+/// The files that an attempt needs.
+#[derive(Clone, Copy, Debug)]
+pub struct WantedFiles<'a> {
+    /// Its job.
+    pub job: JobId,
+    /// The attempt.
+    pub fence: Fence,
+    /// The team whose names and jobs its sets refer to.
+    pub team: TeamId,
+    /// Its sets, and the paths that it saves.
+    pub options: &'a ProgramOptions,
+    /// Whether the ledger has the times of files (R161).
+    pub has_times: bool,
+    /// Set if its files update its workspace.
+    pub update: Option<WorkspaceUpdate<'a>>,
+}
+
+/// The workspace over which an attempt lays its changed files (R162).
+#[derive(Clone, Copy, Debug)]
+pub struct WorkspaceUpdate<'a> {
+    /// Its version.
+    pub version: FilesDigest,
+    /// The files that it was last given.
+    pub before: &'a [JobFiles],
+}
+
 /// What an attempt has got besides its directory.
 pub struct LaidOut {
     /// The file with the `large_input`, if there is one.
     pub input: Option<OwnedFd>,
     /// Saves its files.
     pub saver: Box<dyn Saver>,
-    /// Whether its files have their own times.
-    pub has_times: bool,
 }
 
 /// Why an attempt did not get its files, with a message for users.
@@ -148,20 +169,11 @@ pub(super) fn conclude_workspace(end: &mut AttemptEnd, saved: Result<SavedWorksp
 }
 
 /// Adds warnings about its files to the end of an attempt.
-pub(super) fn warn(end: &mut AttemptEnd, warnings: impl IntoIterator<Item = String>) {
+fn warn(end: &mut AttemptEnd, warnings: impl IntoIterator<Item = String>) {
     for warning in warnings {
         end.saved.get_or_insert_default().warnings.push(warning);
     }
     end.saved.iter_mut().for_each(|saved| saved.bound_warnings());
-}
-
-/// The warning for a job whose first words are that `make` has nothing to do with the files that it has brought. The node
-/// makes most results of earlier builds look old, but can't recognize all.
-pub(super) fn make_warning(options: &ProgramOptions, tails: &Tails) -> Option<String> {
-    let first = tails.stdout.bytes.split(|byte| *byte == b'\n').next().filter(|_| tails.stdout.dropped.0 == 0)?;
-    let said = first.strip_prefix(b"make: ")?;
-    let is_idle = said.starts_with(b"Nothing to be done") || said.ends_with(b" is up to date.");
-    (is_idle && !options.files.is_empty() && options.files_from.is_empty()).then(|| UP_TO_DATE.to_owned())
 }
 
 /// Takes the line out of the tails that says what an attempt has not saved. The recorded output had ended by then.

@@ -13,7 +13,7 @@ use std::{
 };
 
 use futures::{FutureExt, future::BoxFuture};
-use quorla_api::SecretValue;
+use quorla_api::{OTHER_FILES, OTHER_FILES_HINT, SecretValue, WorkspaceFiles};
 use quorla_ledger::outcome::{AttemptEnd, Exit, StartFailure, Tails, Usage};
 use quorla_processes::agent::{Image, Workspace};
 use tokio::{
@@ -21,7 +21,10 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{Attempt, KillHow, Killer, NoFiles, NoSecrets, Processes, Saver, SecretVariables, files, not_started};
+use super::{
+    Attempt, KillHow, Killer, NoFiles, NoSecrets, Processes, Saver, SecretVariables, WantedFiles, WorkspaceUpdate,
+    files, not_started,
+};
 use crate::messages::{Order, Start};
 
 /// Pause between two attempts to start it.
@@ -56,7 +59,6 @@ pub(super) struct Prepared {
     pub(super) stdin_file: Option<Arc<OwnedFd>>,
     pub(super) image: Option<Image>,
     saver: Option<Box<dyn Saver>>,
-    has_times: bool,
 }
 
 /// Ends the attempt, whether or not it has started.
@@ -101,10 +103,7 @@ impl Attempt for Postponed {
                 never = self.save_while_running(&prepared) => match never {},
             };
             if let Some((workspace, saver)) = prepared.workspace.zip(prepared.saver) {
-                let of_make =
-                    files::make_warning(&self.start.work.program.options, &tails).filter(|_| !prepared.has_times);
                 self.save(&*saver, &workspace, &mut end, &mut tails).await;
-                files::warn(&mut end, of_make);
                 if let Some(workspace) = Arc::into_inner(workspace) {
                     let _ = timeout(REMOVAL_MAX, tokio::task::spawn_blocking(move || workspace.remove())).await;
                 }
@@ -132,11 +131,19 @@ impl Postponed {
     /// What the attempt needs, or how it ends without that. Secrets come last, so that they are current when it starts.
     async fn prepare(&mut self) -> Result<Prepared, Exit> {
         let mut prepared = Prepared::default();
-        let fence = self.start.order.fence;
+        let Order { job, fence, .. } = self.start.order;
         let team = self.start.work.team;
+        let has_times = self.start.work.has_file_times;
         let version = self.start.work.workspace_start;
+        let before = self.start.work.workspace_given.take();
+        let update = version.zip(before.as_deref()).map(|(version, before)| WorkspaceUpdate { version, before });
         let program = &mut self.start.work.program;
-        version.into_iter().for_each(|version| program.options.start_in(version));
+        if update.is_none() {
+            version.into_iter().for_each(|version| program.options.start_in(version));
+        } else if program.options.workspace_files != Some(WorkspaceFiles::Update) {
+            // R162
+            return Err(NoFiles::Unusable(format!("{OTHER_FILES}. {OTHER_FILES_HINT}")).into());
+        }
         if files::are_used(&program.options) {
             let mut workspace =
                 self.processes.agent.workspace(fence.0, team, program).map_err(|error| not_started(&error).exit)?;
@@ -148,10 +155,10 @@ impl Postponed {
                 workspace.mount_in(prepared.image.insert(image).clone());
             }
             let workspace = prepared.workspace.insert(Arc::new(workspace));
-            let laid_out = self.processes.files.lay_out(team, &program.options, Arc::clone(workspace)).await?;
+            let wanted = WantedFiles { job, fence, team, options: &program.options, has_times, update };
+            let laid_out = self.processes.files.lay_out(wanted, Arc::clone(workspace)).await?;
             prepared.stdin_file = laid_out.input.map(Arc::new);
             prepared.saver = Some(laid_out.saver);
-            prepared.has_times = laid_out.has_times;
         }
         let SecretVariables { masked, unmasked } = self.fetch_secrets().await?;
         let unmasked = unmasked.into_iter().map(|(name, value)| (name, value.expose().to_owned()));

@@ -163,6 +163,8 @@ mod tests {
             reserved_memory_bytes: 0,
             value_limits: None,
             context: Default::default(),
+            has_file_times: false,
+            workspace_given: None,
         };
         Box::new(Start { order, number: 1, deadline: None, work })
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::check::{self, ProgramFault};
 use crate::files::{FilesDigest, FilesFrom, FilesRef, JobFiles, path_fault};
 use crate::job::workspace::name_fault;
-use crate::job::{AllowedHost, Function, ImageRef, JobRequest, Limits, Network};
+use crate::job::{AllowedHost, Function, ImageRef, JobRequest, Limits, Network, WorkspaceFiles};
 use crate::limits::{ALLOWED_FUNCTIONS_MAX, ALLOWED_HOSTS_MAX, JOB_FILES_MAX, SAVE_PATHS_MAX, SETS_REFERRED_MAX};
 use crate::payload::Payload;
 
@@ -48,6 +48,10 @@ pub struct ProgramOptions {
     pub workspace: Option<String>,
     /// Whether its system calls are filtered. `None`: as [`Self::has_stronger_defaults`] says.
     pub seccomp: Option<bool>,
+    /// Whether it is not told the due time or the event of its run (R160).
+    pub ignore_trigger: bool,
+    /// What its files do if its workspace exists (R162).
+    pub workspace_files: Option<WorkspaceFiles>,
 }
 
 impl ProgramOptions {
@@ -71,6 +75,8 @@ impl ProgramOptions {
             hosts: job.hosts.clone(),
             allow_functions: job.allow_functions.clone(),
             seccomp: job.seccomp,
+            ignore_trigger: job.ignore_trigger,
+            workspace_files: job.workspace_files,
         }
     }
 
@@ -96,6 +102,8 @@ impl ProgramOptions {
             allow_functions,
             workspace,
             seccomp,
+            ignore_trigger: _,
+            workspace_files: _,
         } = self;
         if *network != Network::Cluster && !(hosts.is_empty() && allow_functions.is_empty()) {
             let why = "it has hosts or `allow_functions`, and so needs the network `cluster` or a list of hosts";
@@ -216,6 +224,8 @@ impl ProgramOptions {
             allow_functions,
             workspace: _,
             seccomp: _,
+            ignore_trigger: _,
+            workspace_files: _,
         } = self;
         // R79: `host` is also what a step has that names no network.
         if network == Network::Cluster && step.network == Network::Host {
@@ -260,6 +270,8 @@ impl ProgramOptions {
             allow_functions,
             workspace,
             seccomp,
+            ignore_trigger: _,
+            workspace_files: _,
         } = self;
         let options = [
             ("limits", *limits != Limits::default()),

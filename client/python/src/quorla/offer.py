@@ -14,6 +14,7 @@ from typing import Any, Callable, TypeVar, Union
 from quorla import values
 from quorla.middleware import Middleware
 from quorla.payload import cut, to_json
+from quorla.project import project_hash
 from quorla.retries import RetryOn
 
 DESCRIPTION_BYTES_MAX = 4096
@@ -104,9 +105,11 @@ class Offer:
                 log.warning("%s gets a dict, not the class in its hint: offer it with typed=True", self.name)
 
     def _source(self) -> str | None:
-        """R72: cached results of a function without a version become invalid when its source changes."""
+        """R160: cached results of a function without a version become invalid when any code of its project changes."""
         with suppress(OSError, TypeError, SyntaxError):
-            return hashlib.sha256(inspect.getsource(self.function).encode()).hexdigest()
+            own = inspect.getsource(self.function)
+            if not self.version and (project := project_hash(inspect.getfile(inspect.unwrap(self.function)))):
+                return hashlib.sha256(f"{project} {own}".encode()).hexdigest()
         return None
 
 

@@ -36,7 +36,8 @@ Undo = Union[Called, Sequence[str], dict[str, Any]]
 
 _NAME = re.compile(r"[\w ./:-]+")
 _SANDBOX = ("sandbox", "network", "allow_functions", "image", "seccomp")
-_SURROUNDINGS = ("working_directory", "env", "secrets", "run_as", "constraints", "files", "workspace", *_SANDBOX)
+_FILES = ("files", "workspace", "workspace_files")
+_SURROUNDINGS = ("working_directory", "env", "secrets", "run_as", "constraints", *_FILES, *_SANDBOX)
 """What a command that undoes another one has in common with it."""
 
 

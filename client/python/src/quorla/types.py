@@ -1494,3 +1494,7 @@ class Options(TypedDict, total=False):
     """A named file set. The job starts in its newest version, or in `files` if there is none, and saves its
     directory as the next version, however it ends. Jobs of one workspace run one at a time. Default: none.
     """
+    workspace_files: str
+    """What `files` do if its workspace exists."""
+    ignore_trigger: bool
+    """In a definition: it is not told the due time or the event that has started its run."""

@@ -104,8 +104,13 @@ export async function originsOf(store: Store, source: Source, ignore = true): Pr
   if (typeof source === "string" || source instanceof URL) return platform.scan(source, ignore);
   if (source instanceof File)
     return stored(source.digest, { ...(await store.entry(source.digest, source.path)), path: source.name });
-  if (source instanceof Files)
-    return Array.from((await store.listing(source.digest)).entries.values(), (entry) => stored(source.digest, entry));
+  if (source instanceof Files) {
+    const times = await store.times(source.digest);
+    return Array.from((await store.listing(source.digest)).entries.values(), (entry) => ({
+      ...stored(source.digest, entry),
+      timeUs: entry.attributes ? Math.round(entry.attributes.modifiedSeconds * 1e6) : times.get(entry.path),
+    }));
+  }
   if (Object.prototype.toString.call(source) !== "[object Object]")
     throw new TypeError(`files are a path, a File, Files, or an object of paths and their content, not ${source}`);
   const all: (EntrySource | EntrySource[])[] = [];

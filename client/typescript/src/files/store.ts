@@ -18,6 +18,7 @@ import {
   piecesOf,
   SET_LIST_BYTES_MAX,
 } from "./listing.js";
+import { decodeTimes, encodeTimes, type Times } from "./times.js";
 
 const PIECES_ASKED_MAX = 8192;
 const PIECES_BYTES_MAX = 2 << 20;
@@ -36,6 +37,8 @@ const ANSWER_WITHIN_MS = 60_000;
 export interface EntrySource {
   entry: Entry;
   read(piece: Piece): Promise<Uint8Array>;
+  /** When the file was modified, if that is known. */
+  timeUs?: number;
 }
 type Placed = Piece & { origin: EntrySource };
 /** Tells a function's job that a transfer is under way, so that it does not begin to wait. */
@@ -96,7 +99,21 @@ export class Store {
 
   /** Sends what the cluster lacks, and returns the digest when the set is durable. */
   async upload(origins: EntrySource[]): Promise<string> {
-    const encoded = new Listing(origins.map(({ entry }) => entry)).checkLinks().encode();
+    const listing = new Listing(origins.map(({ entry }) => entry)).checkLinks();
+    const digest = await this.#store(listing.encode(), origins);
+    const known = origins.flatMap(({ entry, timeUs }) => (timeUs === undefined ? [] : [[entry.path, timeUs] as const]));
+    const times = encodeTimes(listing, new Map(known));
+    if (times) await this.link.bytes("PUT", `/v1/files/${digest}/times`, times, { signal: this.signal });
+    return digest;
+  }
+
+  /** The times of a set's files, as far as it has any. */
+  async times(digest: string): Promise<Times> {
+    const encoded = await this.link.bytes("GET", `/v1/files/${digest}/times`, undefined, { signal: this.signal });
+    return decodeTimes(await this.listing(digest), encoded);
+  }
+
+  async #store(encoded: Uint8Array, origins: EntrySource[]): Promise<string> {
     const digest = await hashOf(encoded);
     const placed = (origin: EntrySource) =>
       piecesOf(origin.entry).map((piece) => [piece.hash, { ...piece, origin }] as const);

@@ -64,7 +64,7 @@ async function originOf(local: string, path: string, status: Stats): Promise<Ent
   const entry = { ...bare(status.mode & 0o100 ? "x" : "f", path), size: status.size };
   for (let offset = 0; offset < entry.size; offset += PIECE_BYTES_MAX)
     entry.hashes.push(await hashOrHole(await read({ offset })));
-  return { entry, read };
+  return { entry, read, timeUs: Math.round(status.mtimeMs * 1000) };
 }
 
 async function readPiece(local: string, before: Stats, position: number): Promise<Uint8Array> {

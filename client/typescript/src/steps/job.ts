@@ -457,7 +457,8 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
 
 // What a command that undoes another one has in common with it.
 const SANDBOX = ["sandbox", "network", "allow_functions", "image", "seccomp"] as const;
-const SURROUNDINGS = ["working_directory", "env", "secrets", "run_as", "constraints", "files", "workspace"] as const;
+const FILES = ["files", "workspace", "workspace_files"] as const;
+const SURROUNDINGS = ["working_directory", "env", "secrets", "run_as", "constraints", ...FILES] as const;
 
 function undoOf(undo: Undo<never, never> | undefined, step: NewJob): NewJob | undefined {
   if (undo === undefined) return undefined;

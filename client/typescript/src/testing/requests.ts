@@ -36,6 +36,7 @@ const FIELDS: Record<keyof JobRequest, "term" | "option" | "unsupported"> = {
   explicit: "option",
   function: "option",
   idempotency_key: "option",
+  ignore_trigger: "option",
   input_sets: "option",
   key: "option",
   kill_grace_ms: "option",
@@ -59,6 +60,7 @@ const FIELDS: Record<keyof JobRequest, "term" | "option" | "unsupported"> = {
   stdin: "option",
   timeouts: "option",
   traceparent: "option",
+  workspace_files: "option",
 };
 const NAMES = Object.keys(FIELDS) as (keyof JobRequest)[];
 
@@ -74,6 +76,8 @@ export function replacedBy(job: JobRecord, live: Iterable<JobRecord>, now: numbe
 /** The request with the defaults of its function, and the labels of the job above. */
 export function completed(request: JobRequest, defaults: FunctionDefaults = {}, parent?: JobRecord): JobRequest {
   check(request);
+  if (!parent && request.cache_ms && hasCodeOnNode(request))
+    throw invalid("submit a job: it has a cache time, but the cache can't notice changes of its code on a node");
   const usable = { ...defaults, [request.key ? "cache_ms" : "debounce_ms"]: undefined } as JobRequest;
   const whole = {
     ...usable,
@@ -124,6 +128,12 @@ export function noteStepInputs(step: JobRecord): void {
       above.shown.not_cached =
         "one of its steps uses a secret, a named file set or image, or the state of a key, which can change";
   }
+}
+
+/** R160: whether it runs code that the key of a cached result can't cover. */
+function hasCodeOnNode(request: JobRequest): boolean {
+  const isOwn = /^\/(?!(usr|bin|sbin)\/)/.test(request.command?.[0] ?? "");
+  return Boolean(isOwn || request.working_directory) && !isSandboxed(request);
 }
 
 function check(request: JobRequest): void {

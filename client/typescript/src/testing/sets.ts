@@ -17,10 +17,15 @@ interface FilesRequestBody {
 export class Sets {
   #pieces = new Map<string, Uint8Array>();
   #lists = new Map<string, Uint8Array>();
+  #times = new Map<string, Uint8Array>();
   #names = new Map<string, string[]>();
 
   /** Answers a request of a `Store`. */
   async ask(method: string, [noun, name = "", verb]: string[], body: unknown): Promise<unknown> {
+    if (verb === "times") {
+      if (body instanceof Uint8Array) this.#times.set(this.#digest(name), body);
+      return this.#times.get(this.#digest(name)) ?? new Uint8Array();
+    }
     if (body instanceof Uint8Array) return this.#receive(body, method === "PUT");
     if (noun === "file-pieces") return this.#upload(name, body as FilesRequestBody);
     return noun === "files"

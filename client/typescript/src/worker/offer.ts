@@ -1,9 +1,9 @@
 // A function that a worker offers, with its schemas and defaults.
 
-import { createHash } from "node:crypto";
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
 import { log } from "../errors.js";
 import type { Next } from "../middleware.js";
+import { projectHash, sha256 } from "../node/project.js";
 import { type Defaults, defaultFields } from "../options.js";
 import { type CodeOrClass, RetryOn } from "../retries.js";
 import type { Job } from "../steps/job.js";
@@ -43,8 +43,6 @@ export function offerOf(name: string, options: OfferOptions, handler: Handler): 
   const { version, description, input, result, retryOn: given, ...others } = options;
   const retryOn = given === undefined ? undefined : new RetryOn(given);
   const defaults = { ...others, retryOn: retryOn?.codes };
-  // R72: cached results of a function without a version become invalid when its source changes.
-  const source = createHash("sha256").update(String(handler)).digest("hex");
   const schemas = {
     input_schema: jsonSchema(input, `input of ${name}`),
     result_schema: jsonSchema(result, `result of ${name}`),
@@ -54,8 +52,14 @@ export function offerOf(name: string, options: OfferOptions, handler: Handler): 
     input,
     result,
     retryOn,
-    described: { name, version, description, source, defaults: defaultFields(defaults), ...schemas },
+    described: { name, version, description, defaults: defaultFields(defaults), ...schemas },
   };
+}
+
+/** R160: cached results of a function without a version become invalid when any code of its project changes. */
+export function withSource({ described, handler }: Offer): FunctionDescription {
+  const project = described.version ? undefined : projectHash();
+  return { ...described, source: project && sha256(`${project} ${handler}`) };
 }
 
 /** Adds the newest version of a function under its name. Earlier ones move to `name@version`. */

@@ -12,7 +12,7 @@ import type { Call, WorkPage } from "../types.js";
 import { now } from "./clock.js";
 import { Execution, GIVEN_UP } from "./execution.js";
 import { type Beat, type Renewed, startKeeper } from "./keeper.js";
-import { findOffer, type Offer } from "./offer.js";
+import { findOffer, type Offer, withSource } from "./offer.js";
 import { passes, Registration } from "./registration.js";
 
 const TICK_MS = 250;
@@ -159,7 +159,7 @@ export class Session {
   async #serve(leaves?: string): Promise<void> {
     const { nodes } = this.link;
     const first = leaves ? nodes.indexOf(leaves) + 1 : randomInt(nodes.length);
-    const described = Array.from(this.offers.values(), (offer) => offer.described);
+    const described = Array.from(this.offers.values(), withSource);
     // An earlier registration keeps its name for a while.
     let isMarked = leaves !== undefined;
     for (let tries = 0; !this.#isClosing; tries++) {

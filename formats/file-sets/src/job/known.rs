@@ -4,6 +4,7 @@
 //! of the last change, `ctime`.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustix::fs::{AtFlags, Mode, RawMode, Stat, fchmod, fstat, fstatfs, statat};
 
@@ -14,6 +15,8 @@ use crate::root::Root;
 
 /// See statfs(2).
 const TMPFS: i128 = 0x0102_1994;
+/// The clock of a file system moves at least every 10 ms, unless its times are coarse.
+const TICK_WAITS_MAX: u32 = 20;
 
 /// The content of a workspace's files as it was last read, by which unchanged files are recognized.
 #[derive(Debug, Default)]
@@ -45,10 +48,11 @@ impl FileStatus {
 }
 
 impl Known {
-    /// Notes the files of a directory that has exactly this content, and that nothing writes to.
+    /// Notes the files of a directory that has exactly this content, and that nothing writes to. Blocks for a tick of the file
+    /// system's clock, or else the last files would be read and written again by each job.
     #[must_use]
     pub fn of_written(root: &Root, list: Arc<List>) -> Self {
-        let trusted_before_ns = trusted_before_ns(root);
+        let trusted_before_ns = next_tick_ns(root);
         let mut open = (None, root.directory(None));
         let status = |entry: &Entry| {
             entry.content()?;
@@ -80,6 +84,19 @@ impl Known {
         let position = self.list.position(path.as_bytes()).filter(|at| self.statuses[*at] == Some(status))?;
         self.list.entries()[position].content()
     }
+}
+
+/// As [`trusted_before_ns`], once that covers all changes so far.
+fn next_tick_ns(root: &Root) -> i64 {
+    let first = trusted_before_ns(root);
+    for _ in (0..TICK_WAITS_MAX).filter(|_| first != i64::MIN) {
+        let now = trusted_before_ns(root);
+        if now > first {
+            return now;
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    first
 }
 
 /// Files that have last changed before this time get another `ctime` with their next change. The file system's clock moves in

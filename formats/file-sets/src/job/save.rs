@@ -20,6 +20,7 @@ use crate::list::{List, Tally};
 use crate::path::{SetPath, shown};
 use crate::read::FileToHash;
 use crate::scan::Scan;
+use crate::times::Times;
 
 const OUTSIDE: &str = "outside of the job's directory";
 const NOWHERE: &str = "which does not exist";
@@ -100,7 +101,7 @@ pub fn save(
         let at = link.at.clone();
         saver.decide(link).or_else(|error| saver.leave_out(at, error))?;
     }
-    saver.hash()?;
+    let times = saver.hash()?;
     let list = saver.take_list()?;
     let is_removed = |entry: &&Entry| saver.is_removed(entry, &list);
     let removed = List::of_checked(given.entries().iter().filter(is_removed).cloned().collect());
@@ -112,7 +113,7 @@ pub fn save(
         with_reasons(&mut saver.lost).map(|lost| format!("these must be readable copies, or be removed: {lost}")),
     );
     let mut warnings = saver.warnings();
-    let scan = Scan::gathered(list, directory.roots.clone(), saver.elsewhere);
+    let scan = Scan::gathered(list, directory.roots.clone(), saver.elsewhere).with_times(&times);
     warnings.extend(credentials::warning(&scan, given));
     Ok(Saving { scan, removed, faults, warnings })
 }
@@ -313,13 +314,15 @@ impl Saver<'_> {
             && !std::iter::once(path.clone()).chain(parents(path)).any(|path| self.unread.contains(&path))
     }
 
-    fn hash(&mut self) -> Result<(), Error> {
+    fn hash(&mut self) -> Result<Times, Error> {
         let mut buffer = Vec::new();
+        let mut times = Times::default();
         for mut entry in std::mem::take(&mut self.entries) {
             if let Kind::File(content) = &mut entry.kind {
                 let path = &entry.path;
                 let (root, real) = self.elsewhere.get(path).map_or((0, path), |(root, real)| (*root, real));
                 let file = FileToHash::open(&self.directory.roots[root], real);
+                let file = file.inspect(|file| times.note_file(path.clone(), &file.metadata));
                 match file.and_then(|file| file.content(&mut buffer, self.progress)) {
                     Ok(hashed) => *content = hashed,
                     Err(error) => {
@@ -331,7 +334,7 @@ impl Saver<'_> {
             }
             self.entries.push(entry);
         }
-        Ok(())
+        Ok(times)
     }
 
     /// A link whose target does not exist can still leave the set, as `gone/../../x` does. No job could start with it.

@@ -34,8 +34,10 @@ pub enum Processes {
 pub struct Snapshot {
     /// The set.
     pub scan: Scan,
-    /// For the next snapshot or start in this directory.
+    /// For the next snapshot of this directory.
     pub known: Known,
+    /// The pieces of the files that were not known.
+    pub pieces_read: usize,
     /// What the job's user should know about the set.
     pub warnings: Vec<String>,
 }
@@ -50,6 +52,7 @@ struct Walk<'a> {
     /// The files that only the image has.
     elsewhere: BTreeMap<SetPath, (usize, SetPath)>,
     left_out: Vec<String>,
+    pieces_read: usize,
     buffer: Vec<u8>,
     progress: &'a mut dyn FnMut(u64) -> bool,
 }
@@ -71,16 +74,17 @@ pub fn snapshot(
         tally: Tally::default(),
         elsewhere: BTreeMap::new(),
         left_out: Vec::new(),
+        pieces_read: 0,
         buffer: Vec::new(),
         progress,
     };
     walk.children(&directory.top()?)?;
-    let Walk { entries, statuses, elsewhere, left_out, .. } = walk;
+    let Walk { entries, statuses, elsewhere, left_out, pieces_read, .. } = walk;
     let scan = Scan::gathered(List::new(entries)?, directory.roots.clone(), elsewhere);
     let not_saved = (!left_out.is_empty()).then(|| format!("not saved in its workspace: {}", some_of(&left_out)));
     let warnings = not_saved.into_iter().chain(credentials::warning(&scan, known.list())).collect();
     let known = Known::new(Arc::clone(scan.list()), |entry| statuses.get(&entry.path).copied());
-    Ok(Snapshot { scan, known, warnings })
+    Ok(Snapshot { scan, known, pieces_read, warnings })
 }
 
 impl Walk<'_> {
@@ -141,7 +145,12 @@ impl Walk<'_> {
         }
         let content = match known {
             Some(content) => content,
-            None => FileToHash::open(&self.directory.roots[root], path)?.content(&mut self.buffer, self.progress)?,
+            None => {
+                let file = FileToHash::open(&self.directory.roots[root], path)?;
+                let content = file.content(&mut self.buffer, self.progress)?;
+                self.pieces_read += content.hashes.len();
+                content
+            }
         };
         Ok(Content { attributes: Some(status.attributes), ..content })
     }

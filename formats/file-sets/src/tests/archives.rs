@@ -20,7 +20,7 @@ fn packed(sample: &Sample) -> Vec<u8> {
 /// Also checks that exactly the pieces of the list arrive.
 fn unpacked(archive: &[u8], links: Links) -> Result<List, Error> {
     let mut arrived = HashSet::new();
-    let list = from_tar(archive, links, &mut |piece, bytes| {
+    let (list, _) = from_tar(archive, links, &mut |piece, bytes| {
         assert!(piece.matches(bytes));
         arrived.insert(piece);
         Ok(())

@@ -1,17 +1,17 @@
 //! Versions of workspaces: their encoding, what they keep, and how a directory is used again.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File, FileTimes, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
-use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use proptest::prelude::{ProptestConfig, any};
 use proptest::proptest;
+use rustix::fs::{XattrFlags, setxattr};
 use tempfile::TempDir;
 
 use super::{Sample, any_sample, entries, list, path, sample};
-use crate::job::{JobDirectory, Known, Processes, Snapshot, clear_for, snapshot};
+use crate::job::{JobDirectory, Known, Processes, Snapshot, clear_for, snapshot, update};
 use crate::{Attributes, Kind, Links, List, Piece, Root, WriteOptions, write};
 
 const ANY_LINKS: WriteOptions = WriteOptions { replace: false, owner: None, links: Links::Any };
@@ -50,11 +50,15 @@ fn saved(root: &Root, known: &Known) -> (Snapshot, u64) {
     (saved, read)
 }
 
-/// Returns when the file system's clock has moved on.
-fn next_tick(directory: &Path) {
-    let now = || tempfile::tempfile_in(directory).unwrap().metadata().unwrap().modified().unwrap();
-    let before = now();
-    while now() == before {}
+/// Writes a version, and notes its files as a node does.
+fn started(sample: &Sample) -> (TempDir, Root, Known) {
+    let (place, root) = written(sample);
+    let known = Known::of_written(&root, Arc::new(sample.list.clone()));
+    (place, root, known)
+}
+
+fn with_time(sample: Sample) -> Sample {
+    Sample { list: with_times(&sample.list, &[7]), ..sample }
 }
 
 #[test]
@@ -93,10 +97,7 @@ fn times_of_a_clock_that_is_ahead_keep_their_order_and_are_older_than_the_next_e
 
 #[test]
 fn only_changed_files_are_read_also_if_their_size_and_time_are_as_before() {
-    let sample = sample(&["same=123456", "edited=ab", "closed=x"]);
-    let (place, root) = written(&sample);
-    next_tick(place.path());
-    let known = Known::of_written(&root, Arc::new(sample.list.clone()));
+    let (place, root, known) = started(&sample(&["same=123456", "edited=ab", "closed=x"]));
     assert_eq!(saved(&root, &known).1, 0);
     let edited = place.path().join("edited");
     let time = edited.metadata().unwrap().modified().unwrap();
@@ -115,18 +116,49 @@ fn a_directory_is_used_again_without_following_its_links_or_rewriting_equal_file
     let outside = tempfile::tempdir().unwrap();
     fs::write(outside.path().join("f"), "outside").unwrap();
     let link = format!("d->{}", outside.path().display());
-    let with_time = |sample: Sample| Sample { list: with_times(&sample.list, &[7]), ..sample };
-    let (place, root) = written(&with_time(sample(&["same=1", "touched=2", link.as_str()])));
-    next_tick(place.path());
-    let known = saved(&root, &Known::default()).0.known;
+    let (place, root, known) = started(&with_time(sample(&["same=1", "touched=2", link.as_str()])));
     let inode = place.path().join("same").metadata().unwrap().ino();
     fs::write(place.path().join("touched"), "3").unwrap();
     let wanted = with_time(sample(&["same=1", "touched=2", "d/f=4"]));
-    let lacking = Sample { list: clear_for(&root, &wanted.list, &known).unwrap(), ..wanted };
+    let lacking = Sample { list: clear_for(&root, &wanted.list, &known, None).unwrap(), ..wanted };
     assert_eq!(lacking.list, with_times(&list(&["touched=2", "d/f=4"]), &[7]));
     write(&root, &lacking.list, &ANY_LINKS, &mut lacking.source()).unwrap();
     assert_eq!(place.path().join("same").metadata().unwrap().ino(), inode);
     assert_eq!(fs::read_to_string(outside.path().join("f")).unwrap(), "outside");
+}
+
+#[test]
+fn a_directory_that_is_used_again_has_nothing_that_its_version_lacks() {
+    let version = with_time(sample(&["a=1", "b=1", "d/read=2", "setuid=3"]));
+    let (place, root, known) = started(&version);
+    let at = |name: &str| place.path().join(name);
+    fs::remove_file(at("b")).unwrap();
+    fs::hard_link(at("a"), at("b")).unwrap();
+    fs::set_permissions(at("setuid"), Permissions::from_mode(0o4600)).unwrap();
+    fs::read(at("d/read")).unwrap();
+    File::open(at("d")).unwrap().set_times(FileTimes::new().set_modified(SystemTime::UNIX_EPOCH)).unwrap();
+    let lacking = Sample { list: clear_for(&root, &version.list, &known, None).unwrap(), ..version.clone() };
+    assert_eq!(lacking.list, with_times(&list(&["a=1", "b=1", "setuid=3"]), &[7]));
+    let read = at("d/read").metadata().unwrap();
+    assert_eq!(read.accessed().unwrap(), read.modified().unwrap());
+    assert!(at("d").metadata().unwrap().mtime() > 0);
+
+    // Not every file system has extended attributes.
+    let is_marked = setxattr(at("d"), "user.mark", b"1", XattrFlags::empty()).is_ok();
+    assert_eq!(clear_for(&root, &version.list, &known, None).is_err(), is_marked);
+    let (_place, root, known) = started(&version);
+    assert!(clear_for(&root, &version.list, &known, Some((12_345, 12_345))).is_err(), "it has another owner");
+}
+
+#[test]
+fn an_update_brings_only_the_files_that_have_changed() {
+    let before = list(&["edited=1", "of_job=1", "removed_by_job=1", "both=1", "gone=1"]);
+    let given = list(&["edited=2", "of_job=1", "removed_by_job=1", "both=2", "new=2", "downloaded=3"]);
+    let version = with_times(&list(&["edited=1", "of_job=3", "both=3", "gone=1", "downloaded=3"]), &[7]);
+    let kept = with_times(&list(&["of_job=3", "gone=1", "downloaded=3"]), &[7]);
+    let expected = [kept.entries(), &entries(&["edited=2", "both=2", "new=2"])[..]].concat();
+    assert_eq!(update(&version, &before, &given).unwrap(), List::new(expected).unwrap());
+    assert_eq!(update(&version, &given, &given).unwrap(), version);
 }
 
 proptest! {
@@ -135,11 +167,10 @@ proptest! {
     #[test]
     fn any_directory_becomes_any_version(first in any_sample(), second in any_sample(), times in any::<[u32; 3]>()) {
         let times = times.map(i64::from);
-        let (_place, root) = written(&Sample { list: with_times(&first.list, &times), ..first });
-        let known = saved(&root, &Known::default()).0.known;
+        let (_place, root, known) = started(&Sample { list: with_times(&first.list, &times), ..first });
         let wanted = with_times(&second.list, &times);
         assert_eq!(List::decode(&wanted.encode()).unwrap(), wanted);
-        let lacking = Sample { list: clear_for(&root, &wanted, &known).unwrap(), ..second };
+        let lacking = Sample { list: clear_for(&root, &wanted, &known, None).unwrap(), ..second };
         write(&root, &lacking.list, &ANY_LINKS, &mut lacking.source()).unwrap();
         assert_eq!(**saved(&root, &Known::default()).0.scan.list(), wanted);
     }

@@ -1,6 +1,6 @@
 //! What makes two jobs equal (R72). A change of these digests makes all entries useless, and needs a new version of commands.
 
-use quorla_api::{Cause, Function, ImageRef, Limits, json::canonical_by_content, limits::FUNCTION_LABEL_PREFIX};
+use quorla_api::{Function, ImageRef, Limits, json::canonical_by_content, limits::FUNCTION_LABEL_PREFIX};
 
 use crate::{
     apply::transaction::Transaction,
@@ -13,10 +13,12 @@ use crate::{
     secret::SecretRecord,
     spec::{Demand, JobSpec},
     tables,
-    version::CACHE_KEYS_COMPLETE,
+    version::{CACHE_KEYS_COMPLETE, CACHE_KEYS_WHOLE},
 };
 
 const CONTEXT: &str = "quorla cache key v1";
+/// Sets the keys since [`CACHE_KEYS_WHOLE`] apart from the earlier ones, whose results may be stale.
+const CONTEXT_WHOLE: &str = "with trigger and code";
 
 /// Which code a job runs.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -72,8 +74,11 @@ impl<R: Records> Transaction<'_, R> {
         }
         if let Some(origin) = &mut origin {
             origin.definition.clear();
-            origin.event_key = None;
-            (origin.version, origin.cause, origin.run, origin.timezone) = (0, Cause::Manual, None, None);
+            (origin.version, origin.run) = (0, None);
+            // R160: what a job is told of its trigger is in its key.
+            if program.options.ignore_trigger || self.replays_before(CACHE_KEYS_WHOLE) {
+                origin.forget_trigger();
+            }
         }
         // A secret that is removed and set again begins with version 1, but at another time.
         let version =
@@ -81,7 +86,13 @@ impl<R: Records> Transaction<'_, R> {
         let secrets: Vec<_> = secrets.iter().map(|(variable, name)| (variable, name, version(name))).collect();
         let key = CacheKey::of(&(program, demand.constraints, secrets, origin, output_tail_bytes));
         let key = if unfinished.is_empty() { key } else { CacheKey::of(&(key, unfinished)) };
+        let key = if self.replays_before(CACHE_KEYS_WHOLE) { key } else { CacheKey::of(&(key, CONTEXT_WHOLE)) };
         if demand.team.is_default() { key } else { CacheKey::of(&(demand.team, key)) }
+    }
+
+    /// R160: whether such a job runs code that its key can't cover.
+    pub(super) fn has_code_on_node(&self, spec: &JobSpec) -> bool {
+        !self.replays_before(CACHE_KEYS_WHOLE) && spec.program.has_code_on_node()
     }
 
     /// The set that an ended job has saved, unless its result has further files.

@@ -1,8 +1,9 @@
 //! Workspaces: chooses the version in which a job starts, and records what it has saved (R145).
 //!
-//! The name of a workspace is its job's key, so no other job writes a version meanwhile. A job adds at most one.
+//! The name of a workspace is its job's key, so no other job writes a version meanwhile. A job adds at most one, and one more
+//! if it updates the files of the workspace (R162).
 
-use quorla_api::{JobWorkspace, WorkspaceVersion};
+use quorla_api::{JobFiles, JobWorkspace, WorkspaceFiles, WorkspaceVersion};
 
 use crate::{
     apply::{Outcome, transaction::Transaction},
@@ -16,6 +17,7 @@ use crate::{
     reply::{Refusal, Reply},
     spec::{JobSpec, Restart},
     tables,
+    version::GIVEN_FILES,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -25,6 +27,26 @@ impl<R: Records> Transaction<'_, R> {
             Some(name) if !self.exists(&tables::files_name(team, name)) => self.check_room_for_name(team),
             _ => Ok(()),
         }
+    }
+
+    /// R162: refuses a job whose files would be ignored. A job ahead of it may still give the same files, so its node decides then.
+    pub(crate) fn check_files_for_workspace(&self, team: TeamId, spec: &JobSpec) -> Result<(), Refusal> {
+        let options = &spec.program.options;
+        let is_checked = options.workspace_files.is_none() && !self.replays_before(GIVEN_FILES);
+        let Some(name) = options.workspace.as_ref().filter(|_| is_checked && !options.files.is_empty()) else {
+            return Ok(());
+        };
+        let named = self.name_record(team, name);
+        let Some(newest) = named.version(None).map(shown) else { return Ok(()) };
+        let is_decided_later = named.given_to(newest.version).is_some()
+            && self.hot().keys.holder(&name_of_workspace(team, name)).is_some();
+        let mut pinned = spec.clone();
+        pinned.demand.team = team;
+        self.pin_files(&mut pinned);
+        if !is_decided_later && named.lacks_files_of(newest, &pinned.program.options) {
+            return Err(FilesRefusal::WorkspaceHasOtherFiles.into());
+        }
+        Ok(())
     }
 
     /// Refuses to change a name in which a job has started: that job's save would bury the change.
@@ -76,6 +98,29 @@ impl<R: Records> Transaction<'_, R> {
         Ok(Reply::Files(FilesOutcome::Named(Box::new(version))))
     }
 
+    /// R162: the update is a version of its own, so that the job's steps and later attempts start in it too.
+    pub(super) fn update_workspace(&mut self, job: JobId, fence: Fence, digest: FilesDigest) -> Outcome {
+        let is_current = |record: &JobRecord| record.state.placed().is_some_and(|placed| placed.fence == fence);
+        let mut record = self.live_job(job).filter(is_current).ok_or(Refusal::AttemptIsStale)?;
+        let team = record.team();
+        let by = record.principal;
+        let workspace = record.workspace_mut().ok_or(Refusal::AttemptIsStale)?;
+        let set = self.committed(team, &digest.into())?;
+        let mut named = self.name_record(team, &workspace.name);
+        let start = match named.versions.pop_if(|newest| newest.digest == digest) {
+            Some(same) => same,
+            None => {
+                let version = self.next_version(team, &named)?;
+                NameVersion { version, digest, size: set.size, at: self.now(), by, rollback_to: None }
+            }
+        };
+        let given = self.spec(job).program.options.files;
+        self.add_files_version(team, named, start, Some(given));
+        workspace.start = Some(shown(&start));
+        self.save_job(record);
+        Ok(Reply::Files(FilesOutcome::Named(Box::new(start))))
+    }
+
     /// Records the save at the end of the current attempt. That end can't be refused, so a failure becomes its exit (R70).
     pub(crate) fn keep_workspace(&mut self, record: &mut JobRecord, end: &mut AttemptEnd) {
         let Some(digest) = end.workspace.take() else { return };
@@ -96,6 +141,7 @@ impl<R: Records> Transaction<'_, R> {
     fn write_workspace(&mut self, record: &mut JobRecord, digest: FilesDigest) -> Result<NameVersion, Refusal> {
         let team = record.team();
         let by = record.principal;
+        let job = record.id;
         let workspace = record.workspace_mut().ok_or(Refusal::AttemptIsStale)?;
         let set = self.committed(team, &digest.into())?;
         let mut named = self.name_record(team, &workspace.name);
@@ -111,9 +157,20 @@ impl<R: Records> Transaction<'_, R> {
             None => self.next_version(team, &named)?,
         };
         let added = NameVersion { version, digest, size: set.size, at: self.now(), by, rollback_to: None };
-        self.add_files_version(team, named, added);
+        let given = self.files_given_by(job, workspace, &named);
+        self.add_files_version(team, named, added, given);
         workspace.saved = Some(shown(&added));
         Ok(added)
+    }
+
+    /// The files of a job that has filled its workspace. A workspace of an older release counts as filled by the next job with files.
+    fn files_given_by(&self, job: JobId, workspace: &JobWorkspace, named: &NameRecord) -> Option<Vec<JobFiles>> {
+        if workspace.start.is_some() && !named.given.is_empty() {
+            return None;
+        }
+        let options = self.spec(job).program.options;
+        let counts = !options.files.is_empty() && options.workspace_files != Some(WorkspaceFiles::Initial);
+        (workspace.start.is_none() || counts).then_some(options.files)
     }
 }
 

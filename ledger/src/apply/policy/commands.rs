@@ -425,6 +425,8 @@ impl FilesCommand {
             | Self::HoldForBackup(..)
             | Self::NoteBackup(_)
             | Self::SaveWorkspace { .. }
+            | Self::UpdateWorkspace { .. }
+            | Self::NoteTimes(..)
             | Self::Hold(_) => Policy { check, audit: None, sender: Sender::Unlimited, adds_work: false },
         }
     }

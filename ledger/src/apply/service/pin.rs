@@ -76,7 +76,7 @@ impl<R: Records> Transaction<'_, R> {
         (!service.runs(code)).then_some(proven.code)
     }
 
-    fn place_of_call(&self, call: JobId) -> Option<&NodeRecord> {
+    pub(crate) fn place_of_call(&self, call: JobId) -> Option<&NodeRecord> {
         let hot = self.hot();
         Some(&hot.nodes.by_id(hot.jobs.get(&call)?.stage.record()?.place().node)?.record)
     }

@@ -4,7 +4,7 @@
 use quorla_api::{FunctionDescription, ImageRef};
 use quorla_ledger::{
     cache::Unkept,
-    command::{Command, RegisterNode, RequestStep},
+    command::{Command, DefinitionCommand, RegisterNode, RequestStep, StartOptions},
     explain::WaitReason,
     files::{FilesCommand, FilesDigest, FilesNameChange, FilesRef, Owner},
     ids::{JobId, NodeId, TeamId},
@@ -13,12 +13,14 @@ use quorla_ledger::{
     reply::{Refusal, Reply},
     spec::JobSpec,
     tables::Table,
-    version::EQUAL_JOBS_COMPETE,
+    units::Millis,
+    version::{CACHE_KEYS_WHOLE, EQUAL_JOBS_COMPETE},
 };
 
 use super::{cached, changed};
 use crate::{
     build::{ALICE, call, plain, slots, spec, worker},
+    runs::nightly,
     secrets,
     world::World,
 };
@@ -150,6 +152,60 @@ fn a_result_is_not_kept_if_a_step_at_any_depth_reads_what_its_key_lacks() {
             (unkept, is_kept.into()),
             "{step:?}"
         );
+    }
+}
+
+#[test]
+fn a_run_for_another_due_time_gets_a_result_only_if_its_step_ignores_that() {
+    for ignores in [false, true] {
+        let mut world = nightly(|it| {
+            it.plan.truncate(1);
+            it.plan[0].spec.cache_ms = Some(900_000);
+            it.plan[0].spec.program.options.ignore_trigger = ignores;
+        });
+        world.use_version(CACHE_KEYS_WHOLE);
+        let runs_step = [7, 7, 8].map(|due| {
+            let options = Some(Box::new(StartOptions { due: Some(Millis(due)), ..StartOptions::default() }));
+            let request = world.request();
+            world.run(
+                DefinitionCommand::Start { request, name: "nightly".into(), input: None, seed: 0, options }.into(),
+            );
+            world.work(&[]) == "fetch"
+        });
+        assert_eq!(runs_step, [true, false, !ignores]);
+    }
+}
+
+#[test]
+fn neither_an_earlier_entry_nor_code_on_a_node_gives_a_result() {
+    let in_directory = || changed(|spec| spec.program.working_directory = Some("/srv".into()));
+    let mut world = current(2);
+    for spec in [cached(9_000), in_directory()] {
+        let job = world.ask_cache(spec.clone());
+        world.succeed_with(job, "old");
+        assert!(world.is_answered(spec));
+    }
+    world.use_version(CACHE_KEYS_WHOLE);
+    assert!(!world.is_answered(cached(9_000)));
+    let jobs = [in_directory(), in_directory()].map(|spec| world.ask_cache(spec));
+    assert_eq!(world.running_of(&jobs), jobs, "neither waits for the other");
+    jobs.into_iter().for_each(|job| world.succeed_with(job, "new"));
+    assert_eq!(world.job(jobs[0]).cache().unwrap().unkept, Some(Unkept::CodeIsOnNode));
+    assert!(!world.is_answered(in_directory()));
+}
+
+#[test]
+fn a_result_is_not_kept_if_a_step_runs_code_that_its_worker_lacks() {
+    let on_node = spec(|spec| spec.program.working_directory = Some("/srv".into()));
+    for (step, is_kept) in [(plain(), true), (call("review"), true), (call("other"), false), (on_node, false)] {
+        let mut world = current(2);
+        world.use_version(CACHE_KEYS_WHOLE);
+        world.open_with_code(1, Some("code"));
+        let job = world.ask_cache(review());
+        let last = world.step_with(job, step.clone());
+        world.cancel(last);
+        world.succeed_with(job, "");
+        assert_eq!(world.job(job).cache().unwrap().unkept, (!is_kept).then_some(Unkept::StepCodeUnknown), "{step:?}");
     }
 }
 

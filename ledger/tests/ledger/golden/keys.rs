@@ -80,6 +80,7 @@ fn name(table: Table) -> &'static str {
         Table::Teams => "Teams",
         Table::TeamTallies => "TeamTallies",
         Table::SetTeams => "SetTeams",
+        Table::SetTimes => "SetTimes",
         Table::Archive => "Archive",
         Table::Unarchived => "Unarchived",
         Table::FailedUndos => "FailedUndos",

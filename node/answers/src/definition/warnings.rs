@@ -55,7 +55,6 @@ fn of_content(definition: &Definition) -> Vec<String> {
     // Instances are replaced for ever, whatever `restart` says.
     let restart = if definition.is_service() { Restart::Always } else { definition.job.restart };
     found.extend(JobRequest { restart, ..definition.job.clone() }.warnings());
-    found.extend(same_each_time(definition, &definition.job));
     if definition.is_service() && has_unreplaced_port(&definition.job) {
         found.push(r#"$PORT is not replaced in `command`; for a shell, use ["sh", "-c", "exec ..."]"#.to_owned());
     }
@@ -78,7 +77,6 @@ fn of_content(definition: &Definition) -> Vec<String> {
             .then(|| "it never runs, because it waits for no step that could fail".to_owned());
         let own = step.job.warnings().into_iter().chain(never).chain(unused_item(step));
         let own = own.chain(hopeless_condition(step, awaited.len()));
-        let own = own.chain(same_each_time(definition, &step.job).filter(|_| step.sources().next().is_none()));
         found.extend(own.map(|warning| format!("step {}: {warning}", step.name)));
     }
     found
@@ -105,12 +103,6 @@ fn hopeless_condition(step: &DefinitionStep, awaited: usize) -> Option<String> {
         }
         _ => None,
     }
-}
-
-/// The due time is not part of a job's cache key.
-fn same_each_time(definition: &Definition, job: &JobRequest) -> Option<String> {
-    let is_repeated = matches!(definition.on, Some(Trigger::Schedule(_))) && job.cache_ms.is_some_and(|ms| ms > 0);
-    is_repeated.then(|| "with `cache`, runs for other due times get the same result until it expires".to_owned())
 }
 
 /// A command finds its index in a variable too, but not its item. A function has only its input.

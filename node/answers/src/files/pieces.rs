@@ -37,6 +37,20 @@ pub(crate) fn routes() -> Vec<Route> {
             .tried_with(HASHES),
         Route::new(GET, "/v1/files/{name}/list", "read_file_list", "Read a part of the encoded list of a set", list),
         Route::new(POST, "/v1/files/{name}/pieces", "read_pieces", "Read pieces of a set", read).tried_with(HASHES),
+        Route::new(
+            PUT,
+            "/v1/files/{name}/times",
+            "put_file_times",
+            "Say when the files of a set were modified",
+            put_times,
+        ),
+        Route::new(
+            GET,
+            "/v1/files/{name}/times",
+            "read_file_times",
+            "Read when the files of a set were modified",
+            read_times,
+        ),
     ]
 }
 
@@ -91,10 +105,10 @@ impl Input for Pieces {
     }
 }
 
-/// A body that is one piece. With its length, a full piece would exceed the 1 MiB that nginx lets pass by default.
-struct OnePiece(Payload);
+/// A body that is taken as it is.
+struct RawBody(Payload);
 
-impl Input for OnePiece {
+impl Input for RawBody {
     fn describe(operation: &mut Operation<'_>) {
         Pieces::describe(operation);
     }
@@ -138,7 +152,8 @@ async fn put(asked: RequestContext, Pieces(pieces): Pieces) -> Answer<Done> {
     ask(&asked, FilesRequest::Put(pieces)).await.map(|_| Done)
 }
 
-async fn put_one(asked: RequestContext, OnePiece(piece): OnePiece) -> Answer<Done> {
+/// With its length, a full piece would exceed the 1 MiB that nginx lets pass by default.
+async fn put_one(asked: RequestContext, RawBody(piece): RawBody) -> Answer<Done> {
     let pieces = if piece.is_empty() { Vec::new() } else { vec![piece] };
     put(asked, Pieces(pieces)).await
 }
@@ -166,6 +181,18 @@ async fn read(
     let digest = digest_of(&asked, set).await?;
     let read = told!(&asked, FilesRequest::ReadPieces { digest, pieces }, FilesReply::Pieces);
     Ok(RawContent(read.iter().map(Payload::as_bytes).collect::<Vec<_>>().concat()))
+}
+
+async fn put_times(asked: RequestContext, (SetAt(set), RawBody(times)): (SetAt, RawBody)) -> Answer<Done> {
+    // A token that may not upload is refused before a name is looked up.
+    ask(&asked, FilesRequest::Missing(Vec::new())).await?;
+    let digest = digest_of(&asked, set).await?;
+    ask(&asked, FilesRequest::PutTimes { digest, times }).await.map(|_| Done)
+}
+
+async fn read_times(asked: RequestContext, SetAt(set): SetAt) -> Answer<RawContent> {
+    let digest = digest_of(&asked, set).await?;
+    Ok(RawContent(told!(&asked, FilesRequest::ReadTimes(digest), FilesReply::Part).bytes.into_bytes()))
 }
 
 async fn digest_of(asked: &RequestContext, set: FilesRef) -> Answer<FilesDigest> {

@@ -13,7 +13,7 @@ use quorla_api::{
     limits::{PIECE_BYTES_MAX, PIECES_ASKED_MAX, PIECES_BYTES_MAX, SET_BYTES_MAX},
 };
 use quorla_file_sets::{
-    Content, Entry, Error, Kind, Layer, Links, List, Overlap, Part, Piece, SetPath, Sink, from_tar, merge,
+    Content, Entry, Error, Kind, Layer, Links, List, Overlap, Part, Piece, SetPath, Sink, Times, from_tar, merge,
 };
 use quorla_node_http::{bounds::next_piece, context::RequestContext, problem::Problem, route::Answer};
 use tokio::{
@@ -40,6 +40,14 @@ pub(super) struct Upload {
     pub(super) remove: Vec<SetPath>,
 }
 
+/// The set that a body has become.
+struct ReadSet {
+    /// The hashes of its list's pieces.
+    root: Vec<PieceHash>,
+    /// The encoded times of its files.
+    times: Option<Vec<u8>>,
+}
+
 /// A blocking reader of a body.
 struct BlockingBody {
     body: BodyDataStream,
@@ -52,16 +60,27 @@ struct BlockingBody {
 pub(super) async fn store(asked: &RequestContext, upload: Upload) -> Answer<FileSet> {
     let _turn = UPLOADS.acquire().await.expect("the semaphore is never closed");
     let base = upload.base.as_ref().map(|base| base.digest());
+    let mut base_times = Payload::default();
+    if let Some(base) = base
+        && let FilesReply::Part(part) = ask(asked, FilesRequest::ReadTimes(base)).await?
+    {
+        base_times = part.bytes;
+    }
     let (batches, mut received) = mpsc::channel(1);
     let runtime = Handle::current();
-    let reading = tokio::task::spawn_blocking(move || read(upload, runtime, &batches));
+    let reading = tokio::task::spawn_blocking(move || read(upload, &base_times, runtime, &batches));
     let puts = stream::poll_fn(move |context| received.poll_recv(context)).map(|pieces| put(asked, pieces));
     puts.buffer_unordered(PUTS_AT_ONCE).try_collect::<()>().await?;
-    let root = reading.await.expect("reading an archive does not panic")?;
+    let ReadSet { root, times } = reading.await.expect("reading an archive does not panic")?;
     let mut sent_again = None;
     loop {
         let missing = match ask(asked, FilesRequest::Commit(root.clone())).await? {
-            FilesReply::Commit(FilesCommit::Stored(set)) => return Ok(set),
+            FilesReply::Commit(FilesCommit::Stored(set)) => {
+                if let Some(times) = times {
+                    ask(asked, FilesRequest::PutTimes { digest: set.digest, times: times.into() }).await?;
+                }
+                return Ok(set);
+            }
             FilesReply::Commit(FilesCommit::Copying) => continue,
             FilesReply::Commit(FilesCommit::Missing(missing)) => missing,
             _ => return Err(Problem::unexpected()),
@@ -83,8 +102,13 @@ async fn put(asked: &RequestContext, pieces: Vec<Payload>) -> Answer<()> {
     ask(asked, FilesRequest::Put(pieces)).await.map(drop)
 }
 
-/// Sends the pieces of the files and of the list in batches, and returns the hashes of the list's pieces.
-fn read(upload: Upload, runtime: Handle, batches: &mpsc::Sender<Vec<Payload>>) -> Answer<Vec<PieceHash>> {
+/// Sends the pieces of the files and of the list in batches.
+fn read(
+    upload: Upload,
+    base_times: &Payload,
+    runtime: Handle,
+    batches: &mpsc::Sender<Vec<Payload>>,
+) -> Answer<ReadSet> {
     let Upload { body, file, base, remove } = upload;
     let mut reader = BlockingBody { body: body.into_data_stream(), runtime, rest: Bytes::new(), problem: None };
     let mut batch = Vec::new();
@@ -98,21 +122,35 @@ fn read(upload: Upload, runtime: Handle, batches: &mpsc::Sender<Vec<Payload>>) -
         batch.push(Payload::from(content));
         Ok(())
     };
-    let list = match file {
-        Some(path) => one_file(path, &mut reader, &mut sink),
+    let sent = match file {
+        Some(path) => one_file(path, &mut reader, &mut sink).map(|list| (list, Times::default())),
         None => from_tar(&mut reader, Links::Inside, &mut sink),
     };
-    let root = list.and_then(|list| over(base.as_deref(), &remove, list)).and_then(|list| {
+    let set = sent.and_then(|(list, times)| {
+        let times = base.as_deref().map_or(times, |base| times_over(base, base_times, &list));
+        let list = over(base.as_deref(), &remove, list)?;
         let encoded = list.encode();
         let send = |content: &[u8]| {
             let piece = Piece::of(content);
             sink(piece, content).map(|()| piece.hash).map_err(Error::Source)
         };
-        encoded.chunks(PIECE_BYTES_MAX).map(send).collect::<Result<Vec<PieceHash>, Error>>()
+        let root = encoded.chunks(PIECE_BYTES_MAX).map(send).collect::<Result<Vec<PieceHash>, Error>>()?;
+        Ok(ReadSet { root, times: times.encode(&list) })
     });
-    let root = root.map_err(|error| reader.problem.take().unwrap_or_else(|| refused(&error)))?;
+    let set = set.map_err(|error| reader.problem.take().unwrap_or_else(|| refused(&error)))?;
     batches.blocking_send(batch).map_err(|_| Problem::unexpected())?;
-    Ok(root)
+    Ok(set)
+}
+
+/// R161: the changes have no times, and so are newer than the base. If that has none, all its files are equally old.
+fn times_over(base: &List, base_times: &Payload, changes: &List) -> Times {
+    let mut times = Times::default();
+    let layer = Layer { list: base, under: None };
+    if !times.add(layer, base_times.as_bytes()) {
+        times.add(layer, &vec![0; base.entries().iter().filter_map(Entry::content).count()]);
+    }
+    times.add(Layer { list: changes, under: None }, &[]);
+    times
 }
 
 fn one_file(path: SetPath, reader: &mut BlockingBody, sink: Sink<'_>) -> Result<List, Error> {

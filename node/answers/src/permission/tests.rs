@@ -59,6 +59,8 @@ const MORE: &str = r#"
 {"Files":{"Info":"config"}}
 {"Files":{"ReadList":{"digest":"$SET","offset":0}}}
 {"Files":{"ReadPieces":{"digest":"$SET","pieces":[]}}}
+{"Files":{"PutTimes":{"digest":"$SET","times":""}}}
+{"Files":{"ReadTimes":"$SET"}}
 {"Files":{"Entries":{"set":"config","under":"","from":0,"limit":1}}}
 {"Files":{"ReadFile":{"digest":"$SET","path":"a","offset":0,"bytes_max":1}}}
 {"Files":{"ChangeName":{"request_id":"$ID","name":"config","change":"Remove"}}}
@@ -119,11 +121,12 @@ const PERMITTED: &[(&str, &str)] = &[
     ("admin operator client worker viewer node", "hello trust"),
     (
         "admin operator client worker viewer",
-        "wait_files_info read_file_list read_pieces list_files read_file files_name list_files_names files_status",
+        "wait_files_info read_file_list read_file_times read_pieces list_files read_file files_name list_files_names \
+         files_status",
     ),
     (
         "admin operator client worker",
-        "offer_files missing_pieces put_pieces wait_commit_files change_files_name sign_file_url",
+        "offer_files missing_pieces put_pieces wait_commit_files put_file_times change_files_name sign_file_url",
     ),
     ("admin operator client worker viewer", "list_models show_model_request"),
     ("admin operator client worker", "send_to_model ask_model wait_model leave_model"),

@@ -113,6 +113,8 @@ fn named_in(request: &Request) -> Vec<Named<'_>> {
             | FilesRequest::Missing(_)
             | FilesRequest::Put(_)
             | FilesRequest::Commit(_)
+            | FilesRequest::PutTimes { .. }
+            | FilesRequest::ReadTimes(_)
             | FilesRequest::ReadList { .. }
             | FilesRequest::ReadPieces { .. }
             | FilesRequest::ReadFile(_) => Vec::new(),

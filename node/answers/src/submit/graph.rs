@@ -24,7 +24,7 @@ use crate::{
     convert, refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    submit::{JobChanges, check_job, seed},
+    submit::{JobChanges, check_new_job, seed},
 };
 
 impl JobChanges {
@@ -60,7 +60,7 @@ impl JobChanges {
 }
 
 fn converted(GraphJob { job, after }: GraphJob, earlier: &[GraphSpec]) -> ApiResult<GraphSpec> {
-    check_job(&job)?;
+    check_new_job(&job)?;
     if job.idempotency_key.is_some() {
         let error = ErrorBody::new(ErrorCode::InvalidRequest, "it has an idempotency key of its own");
         return Err(error.hint("Give one key for the whole request."));

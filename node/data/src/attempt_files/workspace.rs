@@ -1,4 +1,4 @@
-//! Starts a job in the directory of its workspace, and saves that as a version (R145, R146).
+//! Starts a job in the directory of its workspace, and saves that as a version (R145, R146, R162).
 
 use std::{
     io,
@@ -7,28 +7,37 @@ use std::{
     time::Duration,
 };
 
-use quorla_actors::kind::process::SavedWorkspace;
+use quorla_actors::kind::process::{NoFiles, SavedWorkspace, WorkspaceUpdate};
 use quorla_api::FilesDigest;
 use quorla_file_sets::{
-    List, Root, Scan,
+    Layer, Links, List, Overlap, Root, Scan, SetPath,
     job::{self, Known, Processes, Snapshot},
+    merge,
 };
 use quorla_ledger::{
     files::Owner,
-    ids::{Fence, JobId},
+    ids::{Fence, JobId, TeamId},
 };
 use quorla_node_base::metrics;
 use quorla_processes::agent::{Frozen, Workspace, freeze, remove_workspace};
 use tokio::time::{Instant, timeout};
 
-use super::{DirectorySaver, SAVE_RETRIES_FOR, read_directory, until_dropped};
+use super::{DirectorySaver, SAVE_RETRIES_FOR, Workspaces, not_written, patiently, read_directory, until_dropped};
 use crate::{
-    files::is_temporary,
+    files::{Fetched, is_temporary},
     workspace_copies::{CopyInUse, KeptCopy},
 };
 
 /// How long a session may be frozen for one save.
 const FROZEN_MAX: Duration = Duration::from_secs(60);
+/// If a job has changed more pieces, the next one fetches its version as a whole, which is faster than asking for each.
+const FETCHED_SINGLY_MAX: usize = 256;
+
+/// The version of a workspace that an attempt updates, and the sets that it was last given.
+pub(super) struct FetchedUpdate {
+    pub(super) version: Fetched,
+    before: Vec<(Arc<List>, Option<SetPath>)>,
+}
 
 /// The directory of a workspace while an attempt has it. Threads that outlive their attempt keep it too.
 pub(super) struct WorkspaceInUse(Mutex<State>);
@@ -47,22 +56,57 @@ struct State {
     recorded: Option<FilesDigest>,
 }
 
+impl Workspaces {
+    /// `in_place` is the version that the directory has nearly all files of.
+    pub(super) async fn fetch_update(
+        &self,
+        team: TeamId,
+        update: WorkspaceUpdate<'_>,
+        in_place: Option<FilesDigest>,
+    ) -> Result<FetchedUpdate, NoFiles> {
+        let version = match in_place.filter(|version| *version == update.version) {
+            Some(version) => patiently(|| self.files.fetch_on_demand(version)).await?,
+            None => self.fetch(team, &update.version.into()).await?,
+        };
+        let mut before = Vec::new();
+        for files in update.before {
+            let digest = match patiently(|| self.files.resolve(team, &files.set)).await {
+                // The job that has saved these files has expired, so all files at their paths count as changed.
+                Err(NoFiles::Unusable(_)) => continue,
+                digest => digest?,
+            };
+            let under = SetPath::parse(files.under.as_deref().unwrap_or_default()).map_err(not_written)?;
+            before.push((patiently(|| self.files.list(digest)).await?, under));
+        }
+        Ok(FetchedUpdate { version, before })
+    }
+}
+
+impl FetchedUpdate {
+    /// The version with those of these files that have changed.
+    pub(super) fn with_changes_in(&self, given: &List) -> Result<List, quorla_file_sets::Error> {
+        let before: Vec<Layer<'_>> =
+            self.before.iter().map(|(list, under)| Layer { list, under: under.as_ref() }).collect();
+        job::update(self.version.list(), &merge(&before, Overlap::LaterWins, Links::Any)?, given)
+    }
+}
+
 impl WorkspaceInUse {
     pub(super) fn new(mut slot: CopyInUse) -> Self {
         let copy = slot.take();
         Self(Mutex::new(State { slot, copy, at_start: Arc::default(), meanwhile: Arc::default(), recorded: None }))
     }
 
-    /// The version that the directory has, for this user.
+    /// The version of which the directory has nearly all files, for this user.
     pub(super) fn version(&self, directory: &Workspace) -> Option<FilesDigest> {
         let state = self.state();
-        state.copy.as_ref().filter(|copy| copy.owner == directory.owner()).map(|copy| copy.known.list().digest())
+        state.copy.as_ref().filter(|copy| copy.owner == directory.owner()).and_then(|copy| copy.version)
     }
 
     /// Removes what differs from `wanted`, or the whole directory. Returns what must be written, if that is not everything. Blocks.
     pub(super) fn clear_for(&self, path: &Path, owner: Option<(u32, u32)>, wanted: &List) -> Option<List> {
         let copy = self.state().copy.take().filter(|copy| copy.owner == owner && !path.is_symlink());
-        let cleared = copy.map(|copy| job::clear_for(&Root::open(path)?, wanted, &copy.known));
+        let cleared = copy.map(|copy| job::clear_for(&Root::open(path)?, wanted, &copy.written, owner));
         let lacking = cleared.and_then(|cleared| {
             cleared.inspect_err(|error| tracing::info!(%error, "the copy of a workspace is not used again")).ok()
         });
@@ -87,14 +131,31 @@ impl WorkspaceInUse {
 }
 
 impl DirectorySaver {
+    /// R162: saves the directory before any process has started, as the version in which the job begins.
+    pub(super) async fn save_update(&self, job: JobId, fence: Fence, directory: Arc<Workspace>) -> Result<(), NoFiles> {
+        let saving = async {
+            let written = Arc::clone(&self.in_use()?.state().at_start);
+            let Snapshot { scan, .. } = snapshot(directory, written, Processes::Ended).await?;
+            self.put(job, scan, Instant::now() + SAVE_RETRIES_FOR).await
+        };
+        let digest =
+            saving.await.map_err(|reason: String| NoFiles::Unusable(format!("update its workspace: {reason}")))?;
+        patiently(|| self.files.update_workspace(job, fence, digest)).await
+    }
+
     pub(super) async fn save_at_end(&self, job: JobId, directory: Arc<Workspace>) -> Result<SavedWorkspace, String> {
         let in_use = self.in_use()?;
-        let known = Arc::clone(&in_use.state().at_start);
-        let Snapshot { scan, known, warnings } = snapshot(Arc::clone(&directory), known, Processes::Ended).await?;
+        let written = Arc::clone(&in_use.state().at_start);
+        let Snapshot { scan, pieces_read, warnings, .. } =
+            snapshot(Arc::clone(&directory), Arc::clone(&written), Processes::Ended).await?;
+        let content_bytes = scan.list().bytes();
+        let entries = scan.list().entries().len().max(written.list().entries().len());
         let digest = self.put(job, scan, Instant::now() + SAVE_RETRIES_FOR).await?;
         // Above an image's files, the directory has only the changes.
         if directory.files_of_image().is_none() {
-            let copy = KeptCopy { known: Arc::new(known), owner: directory.owner(), since: Instant::now() };
+            let version = (pieces_read <= FETCHED_SINGLY_MAX).then_some(digest);
+            let copy =
+                KeptCopy { written, version, content_bytes, entries, owner: directory.owner(), since: Instant::now() };
             *in_use.state().slot = Some(copy);
         }
         Ok(SavedWorkspace { digest, warnings })

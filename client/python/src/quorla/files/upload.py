@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple, Union
 
 from quorla.errors import NotNow
-from quorla.files import listing, scan
+from quorla.files import listing, scan, times
 from quorla.files.download import entry_of
 from quorla.files.listing import DIRECTORY, Entry, Listing, Piece, beneath, check_path, parents, parse_path
 from quorla.files.references import File, Files
@@ -35,6 +35,8 @@ class _EntrySource(NamedTuple):
     local: bytes = b""
     stored: str = ""
     memory: bytes = b""
+    time_us: int | None = None
+    """When the file was modified, if that is known."""
 
 
 class Draft:
@@ -91,6 +93,7 @@ class Draft:
         listing.check_size(len(whole.entries), sum(entry.size for entry in whole.entries.values()))
         whole.check_links()
         _Upload(self._store, self.origins).run(whole)
+        times.send(self._store, whole, {it.entry.path: it.time_us for it in self.origins if it.time_us is not None})
         return Files(whole.digest, self._store)
 
     def _add_local(self, path: bytes, local: bytes) -> None:
@@ -99,16 +102,25 @@ class Draft:
         if stat.S_ISDIR(mode):
             self._add_directory(path, scan.scan(real, ignore=self._ignore), root=real)
         elif stat.S_ISREG(mode):
-            self.origins.append(_EntrySource(scan.hash_file(real, check_path(path)), local=real))
+            self.origins.append(
+                _EntrySource(scan.hash_file(real, check_path(path)), local=real, time_us=_modified_us(real))
+            )
         else:
             raise listing.invalid(f"{listing.shown(local)} is not a regular file")
 
     def _add_directory(self, path: bytes, entries: Iterable[Entry], *, root: bytes = b"", stored: str = "") -> None:
         if path:
             self.origins.append(_EntrySource(Entry(path, DIRECTORY)))
+        known = times.read(self._store, stored) if stored else {}
         for entry in entries:
             moved = entry._replace(path=beneath(path, entry.path)) if path else entry
-            self.origins.append(_EntrySource(moved, local=root and os.path.join(root, entry.path), stored=stored))
+            local = root and os.path.join(root, entry.path)
+            time_us = _modified_us(local) if local and entry.is_file else known.get(entry.path)
+            self.origins.append(_EntrySource(moved, local=local, stored=stored, time_us=time_us))
+
+
+def _modified_us(local: bytes) -> int:
+    return os.lstat(local).st_mtime_ns // 1000
 
 
 class _Upload:

@@ -37,7 +37,16 @@ def completed(request: Json, defaults: Json, parent: Record | None) -> Json:
     if whole.get("restart") == "always":
         raise unsupported("run jobs with `restart: always`")
     _check(request)
+    if not parent and request.get("cache_ms") and _has_code_on_node(request):
+        raise invalid("submit a job: it has a cache time, but the cache can't notice changes of its code on a node")
     return whole
+
+
+def _has_code_on_node(request: Json) -> bool:
+    """R160: whether it runs code that the key of a cached result can't cover."""
+    program = (request.get("command") or [""])[0]
+    is_own = program.startswith("/") and not program.startswith(("/usr/", "/bin/", "/sbin/"))
+    return bool(is_own or request.get("working_directory")) and not is_sandboxed(request)
 
 
 def replaced_by(job: Record, live: Iterable[Record], now: int) -> list[Record]:

@@ -21,6 +21,7 @@ class Sets:
         self._lock = threading.Lock()
         self._pieces: dict[str, bytes] = {}
         self._lists: dict[str, bytes] = {}
+        self._times: dict[str, bytes] = {}
         self._names: dict[str, list[str]] = {}
 
     def ask(self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], _within: float) -> bytes:
@@ -33,6 +34,9 @@ class Sets:
                 answer: Any = b""
             elif noun == "file-pieces":
                 answer = self._upload(name, asked)
+            elif (method, noun, verb) == ("PUT", "files", "times") and body:
+                self._times[self._digest(name)] = body
+                answer = b""
             elif noun == "files":
                 answer = self._read(self._digest(name), verb, asked)
             else:
@@ -62,6 +66,8 @@ class Sets:
     def _read(self, digest: str, verb: str, asked: Any) -> Any:
         if verb == "list":
             return self._lists[digest]
+        if verb == "times":
+            return self._times.get(digest, b"")
         if verb == "pieces":
             return b"".join(self._pieces[piece] for piece in asked["pieces"])
         if verb == "url":

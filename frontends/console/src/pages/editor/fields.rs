@@ -109,6 +109,7 @@ const FIELDS: &[Field] = &[
     field("max_running", "Tasks at the same time", "all", Form::Number),
     field("save", "Files that it saves", "such as out, report.pdf", Form::Names),
     field("workspace", "Workspace", "name of a file set", Form::Word),
+    field("workspace_files", "Files in an existing workspace", "update, or initial", Form::Word),
     field("files_from", "Files from", "names of steps", Form::Names),
     field("params", "Parameters", "name=default", Form::Pairs),
     field("key", "Key, for one run at a time", "", Form::Word),

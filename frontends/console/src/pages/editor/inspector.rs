@@ -16,7 +16,17 @@ use crate::{
 };
 
 const DUE_TIMES: usize = 5;
-const DATA: &[&str] = &["input", "input_from", "tasks", "tasks_from", "max_running", "save", "files_from", "workspace"];
+const DATA: &[&str] = &[
+    "input",
+    "input_from",
+    "tasks",
+    "tasks_from",
+    "max_running",
+    "save",
+    "files_from",
+    "workspace",
+    "workspace_files",
+];
 const OF_RUNS: &[&str] = &["input", "params", "key", "job_timeout", "notify"];
 /// Steps take these from the top of the file.
 const LIMITS: &[&str] = &["attempts", "timeout", "queue", "cpu", "memory", "image", "files"];

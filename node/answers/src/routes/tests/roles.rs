@@ -25,12 +25,13 @@ const PERMITTED: &[(&str, &str)] = &[
     ),
     (
         "admin operator client worker viewer",
-        "get_files list_files download_files list_file_names get_file_name get_file_store read_file_list read_pieces",
+        "get_files list_files download_files list_file_names get_file_name get_file_store read_file_list read_pieces \
+         read_file_times",
     ),
     (
         "admin operator client worker",
         "put_files keep_files sign_file_url set_file_name roll_back_file_name remove_file_name offer_files \
-         find_missing_pieces put_pieces put_piece commit_files",
+         find_missing_pieces put_pieces put_piece commit_files put_file_times",
     ),
     (
         "admin worker",

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use quorla_client::bounded::{self, SETTINGS_BYTES_MAX};
+use quorla_client::limits::SHORT_NAME_BYTES_MAX;
 use serde_json::{Map, Value, json};
 
 use crate::exit::Exit;
@@ -21,6 +22,8 @@ const MANIFEST: &str = "package.json";
 const PYPROJECT: &str = "pyproject.toml";
 const IGNORE: &str = ".quorlaignore";
 const SERVICE: &str = "service.toml";
+/// The line of a worker's service file that gets the name of the project.
+const SAMPLE_NAME: &str = r#"name = "shop""#;
 
 /// Paths and their content.
 const PYTHON: &[(&str, &str)] = &[
@@ -66,7 +69,7 @@ pub(crate) struct Init {
     /// Kind of project: a worker in this language, a chat in the browser, or a Django project that exists
     #[arg(value_enum)]
     kind: ProjectKind,
-    /// Directory of the project; it is created if it does not exist
+    /// Directory of the project, after which a worker's service is named; it is created if it does not exist
     #[arg(default_value = ".")]
     directory: PathBuf,
     /// Write only vendor/quorla, for a project that exists
@@ -142,7 +145,23 @@ fn plan_all(arguments: &Init) -> Result<Vec<PlannedFile>, Fault> {
                 .collect();
         }
     };
-    templates.iter().map(|(name, text)| plan(arguments.directory.join(name), text, arguments.kind)).collect()
+    // Two projects whose services have the same name would replace each other.
+    let own_name = format!("name = \"{}\"", project_name(&arguments.directory));
+    let planned = templates.iter().map(|(name, text)| {
+        let text = if *name == SERVICE { text.replacen(SAMPLE_NAME, &own_name, 1) } else { (*text).to_owned() };
+        plan(arguments.directory.join(name), &text, arguments.kind)
+    });
+    planned.collect()
+}
+
+/// The name of the project's directory, with only such characters as the name of a definition may have.
+fn project_name(directory: &Path) -> String {
+    let whole = directory.canonicalize().unwrap_or_else(|_| directory.to_owned());
+    let name = whole.file_name().unwrap_or_default().to_string_lossy();
+    let words = name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let mut name = words.collect::<Vec<_>>().join("-");
+    name.truncate(SHORT_NAME_BYTES_MAX);
+    if name.is_empty() { "worker".to_owned() } else { name }
 }
 
 fn plan(path: PathBuf, template: &str, kind: ProjectKind) -> Result<PlannedFile, Fault> {
@@ -245,4 +264,19 @@ fn tell_next_steps(arguments: &Init, planned: &[PlannedFile], output: &Output) -
         output.say(format!("  {command:<44} # {purpose}"));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_service_of_a_worker_is_named_after_its_directory() {
+        for templates in [PYTHON, TYPESCRIPT] {
+            assert!(templates.iter().any(|(name, text)| *name == SERVICE && text.contains(SAMPLE_NAME)));
+        }
+        for (directory, name) in [("new/agent", "agent"), ("new/.My App_2/", "My-App-2"), ("/", "worker")] {
+            assert_eq!(project_name(Path::new(directory)), name);
+        }
+    }
 }

@@ -86,7 +86,7 @@ class Laptop:
         with timed(f"deploy to {profile}, and call the function"):
             self.quorla("apply", "service.toml", "--wait", "--profile", profile, *flags)
             assert self.price_of_tea(profile) == 4
-        shown = json.loads(self.quorla("service", "info", "shop", "-o", "json", "--profile", profile))
+        shown = json.loads(self.quorla("service", "info", self.directory.name, "-o", "json", "--profile", profile))
         return int(shown["summary"]["wanted"])
 
     def change_under_watch(self, source: Path, profile: str, *flags: str) -> None:
@@ -151,7 +151,7 @@ def work_on_both(laptop: Laptop, language: str) -> None:
     laptop.change_under_watch(laptop.directory / SOURCES[language], "staging", "--overlay", "staging.toml")
     assert laptop.price_of_tea("production") == 4
     for profile in OVERLAYS:
-        laptop.quorla("definition", "remove", "shop", "--profile", profile)
+        laptop.quorla("definition", "remove", laptop.directory.name, "--profile", profile)
 
 
 def start_site(stack: ExitStack, directory: Path, url: str) -> Cluster:

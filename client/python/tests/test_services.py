@@ -43,8 +43,8 @@ def test_init_django_defines_the_worker_the_web_server_and_the_migration_of_a_pr
 def test_the_project_of_init_runs_as_a_service_and_a_call_that_has_begun_keeps_its_code(tmp_path: Path) -> None:
     with DevCluster(program=PROGRAM) as cluster:
         client = cluster.client
-        cluster.quorla("init", "python", tmp_path)
-        service = tmp_path / "service.toml"
+        cluster.quorla("init", "python", tmp_path / "shop")
+        service = tmp_path / "shop" / "service.toml"
         text = service.read_text().replace('["sh", "start.sh"]', json.dumps([sys.executable, "worker.py"]))
         library = json.dumps(str(Path(quorla.__file__).parents[1]))
         text = text.replace("update = {", 'update = { watch = "0s",')
@@ -54,7 +54,7 @@ def test_the_project_of_init_runs_as_a_service_and_a_call_that_has_begun_keeps_i
         begun = cluster.start("order", ["teapot"])
         question = begun.question()
 
-        worker = tmp_path / "worker.py"
+        worker = service.with_name("worker.py")
         worker.write_text(worker.read_text().replace("costs", "is charged"))
         cluster.quorla("apply", service, "--wait")
         assert client.call("order", ["tea"]).endswith("is charged 4")

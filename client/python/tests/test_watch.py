@@ -16,7 +16,8 @@ WAITING = "waiting for changes"
 
 
 def test_each_change_is_deployed_and_no_mistake_ends_the_watch(tmp_path: Path) -> None:
-    worker, service, overlay, log = (tmp_path / name for name in ["worker.py", "service.toml", "dev/1.toml", "log"])
+    project = tmp_path / "shop"
+    worker, service, overlay, log = (project / name for name in ["worker.py", "service.toml", "dev/1.toml", "log"])
     seen = 0
 
     def printed(end: str = WAITING) -> str:
@@ -34,7 +35,7 @@ def test_each_change_is_deployed_and_no_mistake_ends_the_watch(tmp_path: Path) -
         temporary.replace(path)
 
     with DevCluster(program=PROGRAM) as cluster:
-        cluster.quorla("init", "python", tmp_path)
+        cluster.quorla("init", "python", project)
         overlay.parent.mkdir()
         command = json.dumps([sys.executable, "-u", "worker.py"])
         overlay.write_text(f'command = {command}\nupdate.watch = "1h"\nbackoff = "10ms"')
@@ -42,7 +43,7 @@ def test_each_change_is_deployed_and_no_mistake_ends_the_watch(tmp_path: Path) -
         # The log is among the files that are sent.
         with (
             log.open("w") as out,
-            subprocess.Popen(words, cwd=tmp_path, env=cluster.env, stdout=out, stderr=out) as run,
+            subprocess.Popen(words, cwd=project, env=cluster.env, stdout=out, stderr=out) as run,
         ):
             try:
                 assert "done after" in printed()
@@ -63,8 +64,8 @@ def test_each_change_is_deployed_and_no_mistake_ends_the_watch(tmp_path: Path) -
                 assert any("shop/2 | open again" in log.read_text() for _ in tries())
 
                 for ignored in [".worker.py.swp", ".venv/lib"]:
-                    (tmp_path / ignored).parent.mkdir(exist_ok=True)
-                    (tmp_path / ignored).write_text("")
+                    (project / ignored).parent.mkdir(exist_ok=True)
+                    (project / ignored).write_text("")
                 edit(overlay, "backoff =", "instances = 1\nbackoff =")
                 assert "done after" in printed()
                 assert cluster.client.service("shop")["summary"]["wanted"] == 1

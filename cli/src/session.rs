@@ -2,6 +2,7 @@
 
 mod job;
 
+use std::io::IsTerminal as _;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -40,6 +41,8 @@ struct ProfileClient {
     client: Client,
     name: String,
     profile: Profile,
+    /// The name that the cluster has given itself.
+    cluster: Option<String>,
 }
 
 /// A session with its client.
@@ -69,20 +72,40 @@ impl Session {
         self.team.as_deref()
     }
 
-    /// Runs a command, and then gives its client a moment to store a renewed certificate.
+    /// Runs a command. Then names the cluster that it has changed, and gives its client a moment to store a renewed certificate.
     pub async fn settling<T>(&self, command: impl Future<Output = T>) -> T {
         let done = command.await;
         self.keep_addresses();
         let entered = std::mem::take(&mut *self.entered());
+        if let Some(changed) = entered.iter().find(|it| it.client.has_sent_change()) {
+            self.tell_cluster(changed);
+        }
         for ProfileClient { client, .. } in entered {
             client.finish_renewal().await;
         }
         done
     }
 
+    /// Says where a change went, unless the command line shows that, or there is no other cluster that it could have meant.
+    fn tell_cluster(&self, ProfileClient { name, profile, cluster, .. }: &ProfileClient) {
+        let has_others = Profile::names(&profile::directory()).iter().any(|other| other != name);
+        let is_wanted = if std::io::stderr().is_terminal() {
+            // A variable that was exported an hour ago is easily forgotten.
+            let is_flag = self.name.is_some() && self.name != std::env::var("QUORLA_PROFILE").ok();
+            let is_in_job = name == profile::OF_ENVIRONMENT && std::env::var_os("QUORLA_TOKEN").is_none();
+            !is_flag && !is_in_job && (has_others || profile.pid.is_none())
+        } else {
+            has_others && self.name.is_none() && name != profile::OF_ENVIRONMENT
+        };
+        if is_wanted {
+            let cluster = cluster.as_ref().map_or_default(|cluster| format!(" {cluster}"));
+            Output::new(None).say(format!("quorla: this went to the cluster{cluster} (profile {name})"));
+        }
+    }
+
     /// Stores all known addresses of nodes, because the first one may be down at the next command.
     pub(crate) fn keep_addresses(&self) {
-        for ProfileClient { client, name, profile } in self.entered().iter() {
+        for ProfileClient { client, name, profile, .. } in self.entered().iter() {
             // If the profile can't be written, it keeps its old addresses. `quorla doctor` warns if these are too few.
             profile.keep_addresses(&profile::directory(), name, &client.addresses()).ok();
         }
@@ -195,11 +218,17 @@ impl Session {
             stalls.tell(client.clone());
         }
         // R76: each team has its own last job, also where one profile serves several of them.
-        let team = client.welcome().await?.team.filter(|team| team != DEFAULT_TEAM);
+        let welcome = client.welcome().await?;
+        let team = welcome.team.filter(|team| team != DEFAULT_TEAM);
         let file = team.map_or_else(|| name.clone(), |team| format!("{name}.{team}"));
         let last = profile::state_directory().join("last").join(file);
         let is_dev = name == profile::DEV_PROFILE && profile.pid.is_some();
-        self.entered().push(ProfileClient { client: client.clone(), name: name.clone(), profile });
+        self.entered().push(ProfileClient {
+            client: client.clone(),
+            name: name.clone(),
+            profile,
+            cluster: welcome.cluster_name,
+        });
         Ok(Connected { client, profile: name, is_dev, last })
     }
 }

@@ -53,7 +53,7 @@ pub use queues::PauseTerms;
 pub use terminals::{Typist, Watcher};
 pub use tokens::{TokenOptions, TokenTerms};
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -99,6 +99,8 @@ struct Inner {
     identity: Arc<Identity>,
     options: Options,
     applied_index: AtomicU64,
+    /// Whether the cluster has accepted a request that can change it.
+    has_changed: AtomicBool,
     /// The client for the content of files, once it is needed.
     content: OnceLock<Client>,
 }
@@ -151,8 +153,22 @@ impl Client {
 
     fn new(keeper: Keeper, identity: Arc<Identity>, options: Options, read: ReadLevel) -> Self {
         let traceparent = options.traceparent;
-        let inner = Inner { keeper, identity, options, applied_index: AtomicU64::new(0), content: OnceLock::new() };
+        let inner = Inner {
+            keeper,
+            identity,
+            options,
+            applied_index: AtomicU64::new(0),
+            has_changed: AtomicBool::new(false),
+            content: OnceLock::new(),
+        };
         Self { inner: Arc::new(inner), read, traceparent, reads_archive: false, certificate: None }
+    }
+
+    /// Whether the cluster has accepted a request of this client, or of a clone, that can change it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_sent_change(&self) -> bool {
+        self.inner.has_changed.load(Ordering::Relaxed)
     }
 
     /// A clone of this client whose reads have this freshness.

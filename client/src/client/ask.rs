@@ -55,7 +55,13 @@ impl Client {
         job: Option<JobId>,
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Reply, Error>> {
-        Box::pin(async move { self.repeat(&self.encode(request, job)?, tries).await })
+        Box::pin(async move {
+            let reply = self.repeat(&self.encode(request, job)?, tries).await?;
+            if request.is_mutating() {
+                self.inner.has_changed.store(true, Ordering::Relaxed);
+            }
+            Ok(reply)
+        })
     }
 
     fn encode(&self, request: &Request, job: Option<JobId>) -> Result<EncodedRequest, ErrorBody> {

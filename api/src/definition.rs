@@ -9,6 +9,7 @@ mod data;
 mod kind;
 mod models;
 mod needs;
+mod overlays;
 mod request;
 mod trigger;
 mod view;
@@ -24,8 +25,8 @@ pub use data::{check_params, param_variable, result_as_json, result_items};
 #[doc(hidden)]
 pub use kind::DefinitionKindRef;
 pub use request::{
-    ApplyDefinition, ChangeDefinition, DefinitionChange, DefinitionReply, DefinitionRequest, PublishEvent, RetryRun,
-    StartRun,
+    ApplyDefinition, ChangeDefinition, DefinitionChange, DefinitionReply, DefinitionRequest, PublishEvent,
+    RetryOptions, RetryRun, StartRun,
 };
 pub use trigger::{ClusterEvent, Hook, HookOptions, HookScheme, Missed, Schedule, Times, Trigger, WhilePaused};
 pub use view::{
@@ -89,6 +90,10 @@ pub struct Definition {
     /// Services and functions that its programs call. Applying it warns of a missing one, and so does removing that one. Default: none.
     #[serde(default)]
     pub needs: Vec<String>,
+    /// The overlays that it was made with, as `quorla apply --overlay` records them. A version that lacks one of them is refused.
+    /// Default: none.
+    #[serde(default)]
+    pub applied_overlays: Vec<String>,
 }
 
 /// A step of a definition.
@@ -162,6 +167,7 @@ impl Definition {
             retention_ms: None,
             answers_questions: false,
             needs: Vec::new(),
+            applied_overlays: Vec::new(),
         }
     }
 

@@ -93,6 +93,9 @@ pub struct ReplayEvents {
     pub dry_run: bool,
     /// Repeating the request with the same key has no further effect.
     pub idempotency_key: Option<String>,
+    /// Also starts a run for events that the definition has handled.
+    #[serde(default)]
+    pub again: bool,
 }
 
 /// What a replay has started.
@@ -105,6 +108,9 @@ pub struct EventsReplayed {
     pub left_out: Vec<u64>,
     /// The range for the next request, if there may be more.
     pub next: Option<EventRange>,
+    /// The numbers of events that got no run, because they have one of this definition that is live or has succeeded.
+    #[serde(default)]
+    pub handled: Vec<u64>,
 }
 
 /// An event that a definition has got again.

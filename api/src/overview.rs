@@ -70,6 +70,9 @@ pub struct StuckGroup {
     /// Their team. None: `default`.
     #[serde(default)]
     pub team: Option<String>,
+    /// For `run_failed` and `runs_are_skipped`: the command line that makes up for the run, if there is one.
+    #[serde(default)]
+    pub command: Option<String>,
 }
 
 /// Why jobs are stuck.
@@ -84,9 +87,9 @@ pub enum StuckReason {
     NoNode,
     /// No worker could take them, even if it were idle.
     NoWorker,
-    /// The newest run of a definition that is not paused has failed.
+    /// A definition that is not paused has a failed run: its newest one, or that of an earlier due time.
     RunFailed,
-    /// The last due time or event of a definition got no run, because of a quota, a limit, or a run that has not started.
+    /// A due time or the last event of a definition got no run, because of an outage, a quota, a limit, or a run that has not started.
     RunsAreSkipped,
     /// Jobs with `restart = always` keep ending soon after their start.
     KeepsRestarting,
@@ -98,6 +101,8 @@ pub enum StuckReason {
     UndoFailed,
     /// Calls were asked to stop, and still run after their grace period.
     DoesNotStop,
+    /// The breaker of their queue has tripped.
+    BreakerHasTripped,
 }
 
 /// The questions without an answer.

@@ -24,7 +24,8 @@ pub use copy::{CopiedLedger, CopyFile, CopyPiece, LedgerCopy};
 pub use drain::{DrainView, NodeWork};
 pub use event::EventPage;
 pub use explain::{
-    JobDeadline, JobExplanation, JobTimeout, JobsAhead, NodeRejection, RejectionReason, ScarceResource, Shortage,
+    Diagnosis, JobDeadline, JobExplanation, JobTimeout, JobsAhead, NodeRejection, RejectionReason, ScarceResource,
+    Shortage,
 };
 pub use history::{EventView, JobHistory, JobLogs, Tail};
 pub use job::{AttemptOutcome, AttemptView, JobPage, JobPhase, JobState, JobSummary, JobView, Usage};

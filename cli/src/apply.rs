@@ -16,7 +16,7 @@ use clap::Args;
 use futures::{StreamExt as _, stream};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use quorla_client::limits::{APPLY_IN_FLIGHT_MAX, IDEMPOTENCY_KEY_BYTES_MAX, SHORT_NAME_BYTES_MAX};
-use quorla_client::{Client, Definition, DefinitionApplied, DefinitionKindRef, Error, Trigger};
+use quorla_client::{ApplyTerms, Client, Definition, DefinitionApplied, DefinitionKindRef, Error, ErrorCode, Trigger};
 use quorla_definitions::{Change, changes};
 use serde_json::{Value, json};
 
@@ -57,7 +57,8 @@ directory of the file along, as part of the version.
 With `instances`, a definition is a service: see `quorla service --help`.
 
 An overlay has the keys that differ in one environment. Tables are merged, steps are matched by name, and other
-values are replaced. `unset = ["on", "env.DEBUG"]` removes keys.
+values are replaced. `unset = ["on", "env.DEBUG"]` removes keys, and `add = ["env.DSN"]` declares names that
+the definition lacks. Once a definition was applied with an overlay, that cluster refuses it without.
 
 If any file has a mistake, nothing is applied. An unchanged definition keeps its version."#;
 
@@ -72,6 +73,12 @@ pub(crate) struct Apply {
     /// File whose keys replace those of the definition with its name, or a directory of such files; can be repeated
     #[arg(long, value_name = "FILE")]
     overlay: Vec<PathBuf>,
+    /// Apply although an overlay of the current version is missing
+    #[arg(long)]
+    drop_overlays: bool,
+    /// Apply although a step keeps its own value of a variable whose default changes
+    #[arg(long)]
+    keep_step_values: bool,
     /// Apply again at each change, and print the output of services; on `quorla dev` without the canary's wait
     #[arg(long, conflicts_with_all = ["dry_run", "if_version", "idempotency_key"])]
     watch: bool,
@@ -123,6 +130,9 @@ async fn apply_files(
     if let Some(limits) = welcome.limits {
         files.iter_mut().flat_map(|file| file.definition.jobs_mut()).for_each(|job| limits.fill_in(&mut job.queue));
     }
+    if !apply.keep_step_values {
+        check_overrides(&connected.client, &files).await?;
+    }
     sets::fill(&mut files, (!apply.dry_run).then(|| Sender::new(connected, output)), output).await?;
     let answers = send(&connected.client, &files, apply, output).await;
     let unsent = files.len() - answers.len();
@@ -147,6 +157,18 @@ async fn apply_files(
     Err(fault)
 }
 
+/// Refuses all files if one changes a default that a step does not get. Few files need a request for that.
+async fn check_overrides(client: &Client, files: &[File]) -> Result<(), Error> {
+    for File { definition, overrides, .. } in files.iter().filter(|file| !file.overrides.is_empty()) {
+        match client.definition(&definition.name, None).await {
+            Ok(current) => overrides.check(&current.definition, definition)?,
+            Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
 /// The answers, in the order of the files. Stops early if the cluster does not answer, because each of the remaining files
 /// would wait for the timeout again.
 async fn send(
@@ -159,11 +181,13 @@ async fn send(
     let is_answering = Cell::new(true);
     let send_one = async |File { definition, .. }: &File| {
         let key = apply.idempotency_key.as_ref().map(|key| format!("{key}/{}", definition.name));
-        let answer = match apply.if_version {
-            _ if apply.dry_run => client.check_definition(definition.clone()).await,
-            Some(version) => client.replace_definition(definition.clone(), version, key).await,
-            None => client.apply_definition(definition.clone(), key).await,
+        let terms = ApplyTerms {
+            dry_run: apply.dry_run,
+            if_version: apply.if_version,
+            drop_overlays: apply.drop_overlays,
+            idempotency_key: key.filter(|_| !apply.dry_run),
         };
+        let answer = client.apply_definition_with(definition.clone(), terms).await;
         if !matches!(answer, Ok(_) | Err(Error::Refused(_))) {
             is_answering.set(false);
         }

@@ -1,11 +1,7 @@
 //! The request for an array: a job template, and the indices or items of its tasks.
 
-mod script;
-
 use quorla_api::limits::{ARRAY_TASKS_MAX, ITEM_BYTES_MAX, ITEMS_BYTES_MAX};
-use quorla_api::{ErrorBody, ErrorCode, JobRequest};
-
-pub use script::check_items_in_script;
+use quorla_api::{ErrorBody, ErrorCode, JobRequest, check_items_stay_text, first_special_item};
 
 /// Many tasks of one job. In the command of each task, `{}` stands for its item, or for its index if there are no
 /// items. For a job that calls a function, `{}` is replaced in the strings of its input, as in `"{}.png"`; outside of
@@ -77,7 +73,8 @@ impl ArrayRequest {
             }
             TaskItems::Items(items) => {
                 check_items(items)?;
-                check_items_in_script(&self.job.command, items)
+                check_items_stay_text(&self.job.command, first_special_item(items))
+                    .map_err(|error| ErrorBody { message: format!("submit an array: {}", error.message), ..error })
             }
         }
     }

@@ -41,7 +41,7 @@ mod upload;
 
 pub use arrays::item_pieces;
 pub use cluster::DrainTerms;
-pub use definitions::{PublishTerms, RetryTerms, StartTerms};
+pub use definitions::{ApplyTerms, PublishTerms, ReplayTerms, RetryTerms, StartTerms};
 pub use erasures::EraseTerms;
 pub use events::Events;
 pub use exec::{Exec, ExecResult};

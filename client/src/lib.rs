@@ -44,11 +44,11 @@ mod token;
 mod transfer;
 pub mod worker;
 
-pub use array::{ArrayRequest, TaskItems, check_items_in_script};
+pub use array::{ArrayRequest, TaskItems};
 pub use client::{
-    Anthropic, Client, DrainTerms, EraseTerms, Events, Exec, ExecResult, Follow, FollowFrom, Followed, OpenAi,
-    PauseTerms, PublishTerms, RemovalTerms, RetryTerms, StartTerms, TokenOptions, TokenTerms, Typist, Watcher,
-    item_pieces,
+    Anthropic, ApplyTerms, Client, DrainTerms, EraseTerms, Events, Exec, ExecResult, Follow, FollowFrom, Followed,
+    OpenAi, PauseTerms, PublishTerms, RemovalTerms, ReplayTerms, RetryTerms, StartTerms, TokenOptions, TokenTerms,
+    Typist, Watcher, item_pieces,
 };
 pub use error::{Error, SetupError};
 pub use options::Options;

@@ -107,9 +107,7 @@ impl<R: Records> Transaction<'_, R> {
             Command::LapseNode { node, epoch } => self.lapse_node(node, epoch),
             Command::DrainNode(drain) => self.drain_node(drain),
             Command::Submit(submit) => self.submit(submit),
-            Command::Retry { request, job, seed } => {
-                self.retry_from(RetryFrom { request, job, from: None, input: None, seed, from_step: None })
-            }
+            Command::Retry { request, job, seed } => self.retry_from(RetryFrom::new(request, job, seed)),
             Command::Cancel { request, job, reason } => self.cancel(&request, job, reason),
             Command::Assign(assign) => self.assign(&assign),
             Command::EndAttempt(end) => self.end_attempt(end),

@@ -14,7 +14,7 @@ mod view;
 use serde::{Deserialize, Serialize};
 
 pub use counts::{TaskCounts, TaskStage};
-pub use expand::{PLACEHOLDER, expand, widest};
+pub use expand::{expand, widest};
 pub(crate) use input::widest_input;
 pub use page::TaskPage;
 pub use view::{StoredArray, item, kept, task_record, task_work};
@@ -229,6 +229,9 @@ pub struct UploadRecord {
     /// The team of the array.
     #[serde(default)]
     pub team: TeamId,
+    /// The index of the first item that must not be put into a script (R168).
+    #[serde(default)]
+    pub special_item: Option<u32>,
 }
 
 impl ArrayRecord {

@@ -5,7 +5,7 @@
 //! topic. Positions have no gaps, because apply can't scan.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     ops::Bound::{Excluded, Unbounded},
 };
 
@@ -72,6 +72,9 @@ pub struct KeptEvent {
     pub from: Option<String>,
     /// The size of its input.
     pub input_bytes: Bytes,
+    /// For each definition that has runs for it which are live or have succeeded: how many (R171).
+    #[serde(default)]
+    pub handled_by: BTreeMap<String, u32>,
 }
 
 /// The positions of the events that a topic has. A topic without events has no record.
@@ -153,6 +156,9 @@ pub struct ReplayKept {
     pub last: u64,
     /// Random bits of the proposer.
     pub seed: u64,
+    /// Whether events that the definition has handled get a run too.
+    #[serde(default)]
+    pub again: bool,
 }
 
 impl KeptEntry {

@@ -106,6 +106,8 @@ pub enum Flaw {
     IsTooLarge,
     /// Masking has replaced the value of a secret in it (R166).
     IsMasked,
+    /// An item would become code in the step's script. The source of this fault is the step itself.
+    ItemWouldBeCode,
 }
 
 /// Why a step did not run.

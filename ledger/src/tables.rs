@@ -202,6 +202,8 @@ pub enum Table {
     Tombstones = b'>',
     /// The one [`crate::promise::Promises`]: read at start-up.
     Promises = b'|',
+    /// The newest retry of each job or array that has one (R169).
+    Retries = b';',
 }
 
 /// The key of the one meta record.
@@ -565,6 +567,11 @@ pub fn function(team: TeamId, name: &str, version: Option<&str>) -> Key {
 /// Key of the hash that was last described for a function without a version.
 pub fn source_notice(team: TeamId, name: &str) -> Key {
     Table::SourceNotices.team_key(team, &[name.as_bytes()])
+}
+
+/// Key of the newest retry of a job or array.
+pub fn newest_retry(of: JobId) -> Key {
+    Table::Retries.key(&[&of.0.to_be_bytes()])
 }
 
 /// Key of the jobs that a live job or array names.

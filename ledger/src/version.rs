@@ -99,6 +99,16 @@ pub const RETENTION_PROMISED: u8 = 5;
 pub const CACHE_KEYS_WHOLE: u8 = 5;
 /// From this version on, a name remembers the files that it was last given, and a job with other ones is refused (R162).
 pub const GIVEN_FILES: u8 = 5;
+/// From this version on, no item of an array or a step becomes code in a script (R168).
+pub const ITEMS_STAY_TEXT: u8 = 5;
+/// From this version on, a retry keeps the `after` of a job that has not passed it, and a job's newest retry is recorded (R169).
+pub const RETRIES_KEEP_CONDITIONS: u8 = 5;
+/// From this version on, a run that may read a due time has one, whatever has started it (R170).
+pub const DUE_TIMES_GIVEN: u8 = 5;
+/// From this version on, a kept event knows the definitions that have handled it (R171).
+pub const EVENT_RUNS_COUNTED: u8 = 5;
+/// From this version on, a definition is stored with the names of its overlays. Before, the node leaves them out.
+pub const OVERLAYS_RECORDED: u8 = 5;
 const _: () = assert!(OLDEST_VERSION <= COMMAND_VERSION, "this build knows it");
 
 impl Ledger {

@@ -61,6 +61,7 @@ async fn a_breaker_saves_the_waiting_jobs_and_a_try_that_succeeds_starts_them() 
     explains(shell, held, "the breaker of its queue has tripped after 2 failures in a row: it tries one job every 1h")
         .await;
     run(shell, "queue info mail").await.has(&["tripped"]);
+    run(shell, "job list --stuck").await.has(&["has tripped after 2 failures", "quorla queue resume mail"]);
     let tried = submit(shell, "--queue quick", "true").await;
     reaches(client, tried, JobState::Succeeded).await;
     assert_eq!(client.queue("quick").await.unwrap().tripped, None);

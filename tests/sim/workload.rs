@@ -6,9 +6,8 @@
 use std::collections::BTreeMap;
 
 use quorla_actors::{messages::Work, planning::retention::Retention};
-use quorla_api::{QueueLimits, Rate};
+use quorla_api::{PLACEHOLDER, QueueLimits, Rate};
 use quorla_ledger::{
-    array::PLACEHOLDER,
     command::Tasks,
     ids::{JobId, TeamId},
     limits::{FUNCTION_LABEL_PREFIX, TASKS_PER_PAGE},

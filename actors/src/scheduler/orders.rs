@@ -143,14 +143,14 @@ fn variables(job: JobId, origin: &Origin) -> Vec<(String, String)> {
         ("QUORLA_FAILED_STEP", origin.failed_steps.first().cloned()),
         ("QUORLA_FAILED_STEPS", (!origin.failed_steps.is_empty()).then(|| origin.failed_steps.join(" "))),
     ];
+    if let Some(due_ms) = origin.due_ms() {
+        let due = i64::try_from(due_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+        variables.push(("QUORLA_DUE", due.map(|due| format!("{due:.0}"))));
+        let local = origin.timezone.as_deref().and_then(|zone| quorla_calendar::local_time(due_ms, zone));
+        variables.push(("QUORLA_DUE_DATE", local.and_then(|local| Some(local.split_once('T')?.0.to_owned()))));
+    }
     match origin.cause.clone() {
-        Cause::Manual => {}
-        Cause::Schedule { due_ms } => {
-            let due = i64::try_from(due_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-            variables.push(("QUORLA_DUE", due.map(|due| format!("{due:.0}"))));
-            let local = origin.timezone.as_deref().and_then(|zone| quorla_calendar::local_time(due_ms, zone));
-            variables.push(("QUORLA_DUE_DATE", local.and_then(|local| Some(local.split_once('T')?.0.to_owned()))));
-        }
+        Cause::Manual | Cause::Schedule { .. } => {}
         Cause::Hook { delivery, event } => variables.extend([("QUORLA_DELIVERY", delivery), ("QUORLA_EVENT", event)]),
         Cause::Event(event) => variables.push(("QUORLA_EVENT", Some(event))),
     }

@@ -8,7 +8,7 @@ use crate::growth::Growth;
 pub const GROWTH: Growth = Growth::new(&[
     ("AdmitRequest", &[("key", 4)]),
     ("AnswerQuestionCommand", &[("above", 4)]),
-    ("ApplyDefinition", &[("if_version", 3)]),
+    ("ApplyDefinition", &[("if_version", 3), ("drop_overlays", 5)]),
     ("ArrayProgress", &[("after", 2), ("unmet", 2), ("cache", 3), ("fair", 3)]),
     ("ArrayRecord", &[("run", 2), ("trace", 3)]),
     ("ArrayState", &[("Blocked", 2)]),
@@ -174,6 +174,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("retention_ms", 3),
             ("answers_questions", 4),
             ("needs", 4),
+            ("applied_overlays", 5),
         ],
     ),
     ("DefinitionApplied", &[("update", 3), ("versions", 4)]),
@@ -212,6 +213,7 @@ pub const GROWTH: Growth = Growth::new(&[
     ),
     ("Event", &[("RunSkipped", 3), ("JobRestarting", 3), ("BudgetWarning", 3)]),
     ("EventPublished", &[("left_out", 3), ("over_quota", 3), ("number", 4), ("waiting", 4), ("leaves_steps_out", 4)]),
+    ("EventsReplayed", &[("handled", 5)]),
     ("EventView", &[("team", 3)]),
     ("Exit", &[("Idle", 2), ("SaveFailed", 3)]),
     ("Extract", &[("command_version", 2), ("teams", 3), ("erasure_round", 4), ("encryption_key", 4)]),
@@ -224,7 +226,7 @@ pub const GROWTH: Growth = Growth::new(&[
     ("FilesHead", &[("holds", 4)]),
     ("FilesRefusal", &[("WorkspaceIsInUse", 4), ("WorkspaceHasOtherFiles", 5)]),
     ("FilesRequest", &[("HoldForBackup", 4), ("PutTimes", 5), ("ReadTimes", 5)]),
-    ("Flaw", &[("IsMasked", 5)]),
+    ("Flaw", &[("IsMasked", 5), ("ItemWouldBeCode", 5)]),
     (
         "Flow",
         &[
@@ -246,6 +248,7 @@ pub const GROWTH: Growth = Growth::new(&[
     ("HookRequest", &[("compressed", 3), ("team", 3)]),
     ("HookScheme", &[("shopify", 3), ("standard", 3)]),
     ("InstanceTerms", &[("host", 4)]),
+    ("JobExplanation", &[("diagnosis", 5)]),
     (
         "JobExtras",
         &[
@@ -392,6 +395,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("progress", 5),
         ],
     ),
+    ("KeptEvent", &[("handled_by", 5)]),
     ("Lack", &[("Counted", 2)]),
     ("ListedService", &[("draining", 4)]),
     ("ListNotes", &[("order_bytes", 4), ("failed_undos", 4), ("voided", 4)]),
@@ -437,7 +441,17 @@ pub const GROWTH: Growth = Growth::new(&[
     ("NoteTry", &[("retry_after_ms", 3), ("is_final", 3)]),
     ("Occasion", &[("Announced", 4)]),
     ("OpenWorker", &[("reads_files", 3), ("sources", 4), ("schedules", 5)]),
-    ("Origin", &[("params", 3), ("failed_steps", 3), ("timezone", 3), ("event_key", 4)]),
+    (
+        "Origin",
+        &[
+            ("params", 3),
+            ("failed_steps", 3),
+            ("timezone", 3),
+            ("event_key", 4),
+            ("event_number", 5),
+            ("default_due_ms", 5),
+        ],
+    ),
     ("OutputPage", &[("restarts", 2), ("result", 2)]),
     ("PauseView", &[("by_name", 2)]),
     ("PlannedStep", &[("sources", 3), ("output", 3)]),
@@ -523,6 +537,8 @@ pub const GROWTH: Growth = Growth::new(&[
     ),
     ("Release", &[("watched", 4)]),
     ("RemoveSecret", &[("dry_run", 3)]),
+    ("ReplayEvents", &[("again", 5)]),
+    ("ReplayKept", &[("again", 5)]),
     (
         "Reply",
         &[
@@ -548,7 +564,8 @@ pub const GROWTH: Growth = Growth::new(&[
     ("ReplayPage", &[("order", 4)]),
     ("RequestRecord", &[("kept_for", 4)]),
     ("RequestStep", &[("terms", 3)]),
-    ("RetryFrom", &[("from_step", 4)]),
+    ("RetryFrom", &[("from_step", 4), ("options", 5)]),
+    ("RetryRun", &[("options", 5)]),
     ("RevokedKey", &[("by_name", 2)]),
     ("Route", &[("affinity", 4), ("provider", 4), ("rate_each", 4)]),
     ("RunStepView", &[("cost", 3)]),
@@ -604,7 +621,7 @@ pub const GROWTH: Growth = Growth::new(&[
     ("StepView", &[("kind", 3), ("wall_ms", 3), ("cost", 3)]),
     ("StoreStatus", &[("sets_lost", 4), ("learners", 4)]),
     ("StoredEventPage", &[("teams", 3)]),
-    ("StuckGroup", &[("team", 3)]),
+    ("StuckGroup", &[("team", 3), ("command", 5)]),
     ("Tails", &[("failure", 3)]),
     ("TaskRecord", &[("is_suspect", 4)]),
     ("StepProgress", &[("fault", 3)]),
@@ -618,6 +635,7 @@ pub const GROWTH: Growth = Growth::new(&[
             ("instances_keep_failing", 3),
             ("undo_failed", 4),
             ("does_not_stop", 5),
+            ("breaker_has_tripped", 5),
         ],
     ),
     ("TeamRefusal", &[("HostIsNotAllowed", 4), ("RetentionShareIsUsed", 5)]),
@@ -636,7 +654,7 @@ pub const GROWTH: Growth = Growth::new(&[
     ("Unkept", &[("StepInputsUnknown", 4), ("CodeIsOnNode", 5), ("StepCodeUnknown", 5)]),
     ("UpdatePolicy", &[("keep_until_done", 4), ("drain_streams_ms", 4), ("on_change", 4)]),
     ("Used", &[("AtMost", 4)]),
-    ("UploadRecord", &[("team", 3)]),
+    ("UploadRecord", &[("team", 3), ("special_item", 5)]),
     ("VoterFiles", &[("last_copies", 4)]),
     (
         "Welcome",

@@ -52,6 +52,7 @@ impl Definition {
         self.check_hook_options()?;
         self.check_needs()?;
         self.check_unique()?;
+        self.check_overlays()?;
         check_params(&self.params).map_err(at(Some("params")))?;
         self.retention_ms.map_or(Ok(()), crate::archive::check_retention).map_err(at(Some("retention")))?;
         self.check_size()?;
@@ -277,7 +278,7 @@ pub(super) fn earlier_names(earlier: &[DefinitionStep]) -> String {
     }
 }
 
-fn at(key: Option<&'static str>) -> impl Fn(ErrorBody) -> DefinitionFault {
+pub(super) fn at(key: Option<&'static str>) -> impl Fn(ErrorBody) -> DefinitionFault {
     move |error| DefinitionFault { step: None, key, error: Box::new(error) }
 }
 

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, value::RawValue};
 
-use super::check::{DefinitionCheckResult, earlier_names, wrong};
+use super::check::{DefinitionCheckResult, at, earlier_names, wrong};
 use super::{DefinitionStep, StepTasks};
+use crate::job::{check_items_stay_text, first_special_item};
 use crate::limits::{ITEM_BYTES_MAX, JOB_FILES_MAX, PARAMS_BYTES_MAX, PARAMS_MAX, SOURCE_TASKS_MAX, STEP_ITEMS_MAX};
 use crate::refusal::{ErrorBody, ErrorCode};
 
@@ -127,6 +128,9 @@ impl DefinitionStep {
         }
         if self.items.len() > STEP_ITEMS_MAX {
             return wrong("tasks", format!("a list can have at most {STEP_ITEMS_MAX} tasks"), "Use a range.");
+        }
+        if let Err(error) = check_items_stay_text(&self.job.command, first_special_item(&self.items)) {
+            return Err(at(Some("tasks"))(error));
         }
         match self.items.iter().position(|item| item.len() > ITEM_BYTES_MAX || item.contains('\0')) {
             Some(index) => {

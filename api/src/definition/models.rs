@@ -17,7 +17,7 @@ impl Definition {
             let message = format!("a cluster has one definition with models, and its name is {MODELS_DEFINITION}");
             return wrong("name", message, &format!("Write name = \"{MODELS_DEFINITION}\"."));
         }
-        if *self != Self::of_models(models.clone()) {
+        if *self != (Self { applied_overlays: self.applied_overlays.clone(), ..Self::of_models(models.clone()) }) {
             return wrong(
                 "models",
                 "a definition with models runs nothing",

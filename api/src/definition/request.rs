@@ -118,6 +118,9 @@ pub struct ApplyDefinition {
     /// Refuses with `definition_changed` unless this is the current version. 0: unless the definition is new.
     #[serde(default)]
     pub if_version: Option<u32>,
+    /// Accepts it although it lacks some `applied_overlays` of the current version.
+    #[serde(default)]
+    pub drop_overlays: bool,
 }
 
 /// A change of a stored definition. Runs that exist are not affected.
@@ -211,6 +214,19 @@ pub struct RetryRun {
     pub input: Option<Payload>,
     /// Repeating the request with the same key has no further effect.
     pub idempotency_key: Option<String>,
+    /// Further ways in which it differs from the ended job.
+    #[serde(default)]
+    pub options: RetryOptions,
+}
+
+/// See [`RetryRun`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RetryOptions {
+    /// For a run: it gets the current version of its definition, and keeps its due time, parameters and input.
+    pub latest: bool,
+    /// It starts even if the jobs in its `after` have not ended in the required way.
+    pub ignore_after: bool,
 }
 
 /// An event to publish.

@@ -33,6 +33,12 @@ pub struct Origin {
     /// For a run that an event has started: the key of that event.
     #[serde(default)]
     pub event_key: Option<String>,
+    /// For a run that a published event has started: the number of that event.
+    #[serde(default)]
+    pub event_number: Option<u64>,
+    /// For a run that may read a due time, and was started without one: the time of that start, which takes its place.
+    #[serde(default)]
+    pub default_due_ms: Option<u64>,
 }
 
 impl Origin {
@@ -48,6 +54,8 @@ impl Origin {
             failed_steps: Vec::new(),
             timezone: None,
             event_key: None,
+            event_number: None,
+            default_due_ms: None,
         }
     }
 
@@ -57,12 +65,14 @@ impl Origin {
         self.cause = Cause::Manual;
         self.timezone = None;
         self.event_key = None;
+        self.event_number = None;
+        self.default_due_ms = None;
     }
 
     /// The due time that the run stands for.
     #[must_use]
     pub const fn due_ms(&self) -> Option<u64> {
-        if let Cause::Schedule { due_ms } = self.cause { Some(due_ms) } else { None }
+        if let Cause::Schedule { due_ms } = self.cause { Some(due_ms) } else { self.default_due_ms }
     }
 }
 

@@ -32,6 +32,24 @@ pub struct JobExplanation {
     pub deadlines: Vec<JobDeadline>,
     /// Who paused its queue, while it has not ended.
     pub queue_paused: Option<PauseView>,
+    /// For a job that has failed or exceeded its deadline: where and why, and how to repeat it.
+    #[serde(default)]
+    pub diagnosis: Option<Box<Diagnosis>>,
+}
+
+/// What a person needs to act on a failure.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Diagnosis {
+    /// The due time of its run, in the time zone of the schedule, as in RFC 3339.
+    pub due: Option<String>,
+    /// Where the failure began: the job itself, or the first of its steps or tasks that has failed.
+    pub job: JobId,
+    /// If that is a task: its item, or its index.
+    pub item: Option<String>,
+    /// The last line of its standard error, the error of its function, or else the reason for its end.
+    pub error: Option<String>,
+    /// The command line that repeats the work, if it can be repeated.
+    pub command: Option<String>,
 }
 
 /// Queued jobs that are ahead of this one: they have a higher priority, or are older. They are counted over all queues

@@ -1,13 +1,13 @@
 //! Finds, reads and checks all files of one `quorla apply`. A mistake in any of them refuses them all.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IsTerminal as _, Read};
 use std::path::{Path, PathBuf};
 
 use quorla_client::codec::encode_body;
 use quorla_client::limits::{APPLY_BYTES_MAX, DEFINITION_FILE_BYTES_MAX, DEFINITIONS_MAX};
 use quorla_client::{Definition, Error, ErrorBody};
-use quorla_definitions::{DefinitionFile, Format, Mistake, Parsed};
+use quorla_definitions::{DefinitionFile, Format, Mistake, Parsed, StepOverrides};
 
 use super::overlays::{FileMistake, Overlay};
 use super::{abridged, progress, sets::Paths};
@@ -17,14 +17,34 @@ use crate::output::Output;
 
 /// The path that stands for standard input.
 pub(super) const STDIN: &str = "-";
-/// Python projects have this file beside their definitions.
-const PYPROJECT: &str = "pyproject.toml";
+/// Files of other tools, which projects have beside their definitions. Any other file must be a definition: one that was left out
+/// for its content could be a definition with a misspelt key.
+const OF_OTHER_TOOLS: [&str; 16] = [
+    "Cargo.toml",
+    "biome.json",
+    "bunfig.toml",
+    "compose.yaml",
+    "compose.yml",
+    "deno.json",
+    "docker-compose.yaml",
+    "docker-compose.yml",
+    "jsconfig.json",
+    "package-lock.json",
+    "package.json",
+    "pnpm-lock.yaml",
+    "pnpm-workspace.yaml",
+    "pyproject.toml",
+    "ruff.toml",
+    "uv.toml",
+];
 
 /// A checked definition, and the name of its file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct File {
     pub(super) name: String,
     pub(super) definition: Definition,
+    /// The defaults that its steps replace.
+    pub(super) overrides: StepOverrides,
     /// The paths in its `files`.
     pub(super) paths: Paths,
     /// Warnings about likely mistakes in these files.
@@ -35,13 +55,14 @@ pub(super) fn read_all(arguments: &[PathBuf], overlays: &[PathBuf], output: &Out
     if arguments.iter().chain(overlays).filter(|path| *path == Path::new(STDIN)).count() > 1 {
         return Err(Fault::usage("apply definitions: standard input can be read only once").hint("Write - only once."));
     }
-    let paths = expand(arguments)?;
-    let overlay_paths = expand(overlays)?;
+    let overlay_paths = expand(overlays, &BTreeSet::new())?;
+    // An overlay may be in the directory of the definitions.
+    let paths = expand(arguments, &overlay_paths.iter().filter_map(|path| path.canonicalize().ok()).collect())?;
     let mut mistakes = Vec::new();
     let mut overlays = Vec::new();
     for path in &overlay_paths {
         let name = name_of(path);
-        match parse(path, output)?.and_then(|keys| Overlay::new(&name, directory_of(path), keys, paths.len())) {
+        match parse(path, output)?.and_then(|keys| Overlay::new(&name, path, keys, paths.len())) {
             Ok(overlay) => overlays.push(overlay),
             Err(mistake) => mistakes.push((name, mistake)),
         }
@@ -86,16 +107,22 @@ fn read(
     let name = name_of(path);
     let mut paths = Paths::default();
     let parsed = keys.resolve_paths(&mut |text| paths.add(directory_of(path), text)).and_then(|()| keys.read());
-    let Parsed { mut definition, name_place } = parsed.map_err(|mistake| (name.clone(), mistake))?;
+    let Parsed { mut definition, name_place, mut overrides } = parsed.map_err(|mistake| (name.clone(), mistake))?;
     if let Some(other) = file_of_name.insert(definition.name.clone(), name.clone()) {
         return Err((name, name_place.wrong(format!("{other} defines {} too; rename or remove one", definition.name))));
     }
     let own: Vec<Overlay> = overlays.extract_if(.., |overlay| overlay.is_for(&definition.name)).collect();
+    let mut applied = definition.applied_overlays.clone();
     for overlay in own {
-        definition = overlay.apply(&mut keys, &mut paths)?;
+        let recorded = overlay.recorded_name(directory_of(path));
+        if !applied.contains(&recorded) {
+            applied.push(recorded);
+        }
+        Parsed { definition, overrides, .. } = overlay.apply(&mut keys, &mut paths)?;
     }
+    definition.applied_overlays = applied;
     paths.keep_those_of(&definition);
-    Ok(File { name, definition, paths, warnings: Vec::new() })
+    Ok(File { name, definition, overrides, paths, warnings: Vec::new() })
 }
 
 /// A file that can't be read ends the command. One with a mistake is reported together with the others.
@@ -108,17 +135,17 @@ fn name_of(path: &Path) -> String {
     if path == Path::new(STDIN) { "standard input".to_owned() } else { path.display().to_string() }
 }
 
-fn directory_of(path: &Path) -> &Path {
+pub(super) fn directory_of(path: &Path) -> &Path {
     path.parent().unwrap_or_else(|| Path::new(""))
 }
 
-/// Replaces each directory with its definition files.
-fn expand(arguments: &[PathBuf]) -> Result<Vec<PathBuf>, Fault> {
+/// Replaces each directory with its definition files, except those whose canonical paths are in `left_out`.
+fn expand(arguments: &[PathBuf], left_out: &BTreeSet<PathBuf>) -> Result<Vec<PathBuf>, Fault> {
     let mut paths = Vec::new();
     for path in arguments {
         let name = path.display().to_string();
         let found = match path != Path::new(STDIN) && path.is_dir() {
-            true => list(path).map_err(|error| unreadable(&name, &error))?,
+            true => list(path, left_out).map_err(|error| unreadable(&name, &error))?,
             false => vec![path.clone()],
         };
         if found.is_empty() {
@@ -133,14 +160,16 @@ fn expand(arguments: &[PathBuf]) -> Result<Vec<PathBuf>, Fault> {
     Ok(paths)
 }
 
-fn list(directory: &Path) -> io::Result<Vec<PathBuf>> {
+fn list(directory: &Path, left_out: &BTreeSet<PathBuf>) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
         let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
         // A broken link stays in the list, so that it is reported.
         let is_special = || path.metadata().is_ok_and(|metadata| !metadata.is_file());
-        if Format::of_path(&path).is_some() && !is_hidden && !path.ends_with(PYPROJECT) && !is_special() {
+        let is_left_out = || !left_out.is_empty() && path.canonicalize().is_ok_and(|path| left_out.contains(&path));
+        if Format::of_path(&path).is_some() && !is_hidden && !is_of_other_tool(&path) && !is_special() && !is_left_out()
+        {
             paths.push(path);
         }
         if paths.len() > DEFINITIONS_MAX {
@@ -149,6 +178,11 @@ fn list(directory: &Path) -> io::Result<Vec<PathBuf>> {
     }
     paths.sort();
     Ok(paths)
+}
+
+fn is_of_other_tool(path: &Path) -> bool {
+    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    OF_OTHER_TOOLS.contains(&name) || name.starts_with("tsconfig.") || name.ends_with(".schema.json")
 }
 
 /// Reads at most one byte more than a file may have.

@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use quorla_client::{Definition, nearest};
-use quorla_definitions::{DefinitionFile, KeyLocation, Mistake};
+use quorla_client::nearest;
+use quorla_definitions::{DefinitionFile, KeyLocation, Mistake, Parsed};
 
+use super::files::{STDIN, directory_of};
 use super::sets::Paths;
 
 /// A mistake, and the name of its file.
@@ -14,8 +15,8 @@ pub(super) type FileMistake = (String, Mistake);
 pub(super) struct Overlay {
     /// The name of its file.
     name: String,
-    /// What its paths are relative to.
-    directory: PathBuf,
+    /// Its own paths are relative to the directory of this one.
+    path: PathBuf,
     keys: DefinitionFile,
     /// The name of its definition, and where it has that.
     target: Option<(String, KeyLocation)>,
@@ -23,23 +24,35 @@ pub(super) struct Overlay {
 
 impl Overlay {
     /// It may leave out `name` only if the command has one definition.
-    pub(super) fn new(name: &str, directory: &Path, keys: DefinitionFile, definitions: usize) -> Result<Self, Mistake> {
+    pub(super) fn new(name: &str, path: &Path, keys: DefinitionFile, definitions: usize) -> Result<Self, Mistake> {
         let target = keys.name()?;
         if target.is_none() && definitions > 1 {
             return Err(Mistake::of_file("`name` is missing: it says which of the definitions this overlay changes"));
         }
-        Ok(Self { name: name.to_owned(), directory: directory.to_owned(), keys, target })
+        Ok(Self { name: name.to_owned(), path: path.to_owned(), keys, target })
     }
 
     pub(super) fn is_for(&self, definition: &str) -> bool {
         self.target.as_ref().is_none_or(|(name, _)| name == definition)
     }
 
+    /// The name under which the cluster remembers it: its path from the nearest directory that also has the definition. That is
+    /// the same in every copy of a project, wherever the command runs.
+    pub(super) fn recorded_name(&self, definition_directory: &Path) -> String {
+        if self.path == Path::new(STDIN) {
+            return self.name.clone();
+        }
+        let whole = |directory: &Path| Path::new(".").join(directory).canonicalize().unwrap_or_default();
+        let own = whole(directory_of(&self.path));
+        let shared = own.iter().zip(&whole(definition_directory)).take_while(|(one, other)| one == other).count();
+        own.iter().skip(shared).chain(self.path.file_name()).collect::<PathBuf>().display().to_string()
+    }
+
     /// Changes the file, and adds the overlay's paths to those of the file.
-    pub(super) fn apply(mut self, file: &mut DefinitionFile, paths: &mut Paths) -> Result<Definition, FileMistake> {
-        let resolved = self.keys.resolve_paths(&mut |text| paths.add(&self.directory, text));
+    pub(super) fn apply(mut self, file: &mut DefinitionFile, paths: &mut Paths) -> Result<Parsed, FileMistake> {
+        let resolved = self.keys.resolve_paths(&mut |text| paths.add(directory_of(&self.path), text));
         let parsed = resolved.and_then(|()| file.overlay(&self.keys));
-        parsed.map(|parsed| parsed.definition).map_err(|mistake| (self.name, mistake))
+        parsed.map_err(|mistake| (self.name, mistake))
     }
 
     /// The mistake of an overlay that is for none of these definitions.

@@ -84,6 +84,9 @@ fn each_wrong_file_of_a_directory_is_reported() {
     let read_all = || files::read_all(&[directory.path().to_owned()], &[], &Output::new(None));
     save("README.md", "not a definition");
     save("pyproject.toml", "[project]");
+    for name in ["package.json", "package-lock.json", "tsconfig.json", "definition.schema.json"] {
+        save(name, r#"{"name": "shop", "type": "module"}"#);
+    }
     save(".hidden.toml", "not a definition");
     std::fs::create_dir(directory.path().join("below.toml")).unwrap();
     assert!(read_all().unwrap_err().message.contains("has no .toml"));
@@ -112,6 +115,7 @@ fn each_overlay_changes_the_definition_with_its_name() {
     save("production/1.yaml", "name: shop\npriority: 7\nfiles: conf");
     let files = read("").unwrap();
     assert_eq!(files.iter().map(|file| file.definition.job.priority).collect::<Vec<_>>(), [50, 7]);
+    assert_eq!(files[1].definition.applied_overlays, ["production/1.yaml"]);
     assert_eq!(files[1].paths.iter().collect::<Vec<_>>(), [at("production/conf")]);
 
     save("production/1.yaml", "priority: 7");
@@ -122,4 +126,22 @@ fn each_overlay_changes_the_definition_with_its_name() {
     let expected =
         r#"production/1.yaml: line 2: name: no definition of this command is named "shp"; did you mean `shop`?"#;
     assert_eq!(mistakes(""), expected);
+}
+
+#[test]
+fn an_overlay_has_one_name_however_it_is_reached_and_is_no_definition() {
+    let directory = tempfile::tempdir().unwrap();
+    let at = |name: &str| directory.path().join(name);
+    std::fs::create_dir(at("app")).unwrap();
+    std::fs::write(at("app/a.toml"), "name = 'a'\ncommand = ['x']").unwrap();
+    std::fs::write(at("app/live.toml"), "priority = 7").unwrap();
+    std::fs::write(at("above.toml"), "priority = 7").unwrap();
+    for (definition, overlay, expected) in [
+        ("app", "app/live.toml", "live.toml"),
+        ("app/a.toml", "app/../app/live.toml", "live.toml"),
+        ("app/a.toml", "above.toml", "above.toml"),
+    ] {
+        let files = files::read_all(&[at(definition)], &[at(overlay)], &Output::new(None)).unwrap();
+        assert_eq!(files.iter().map(|file| file.definition.applied_overlays.clone()).collect::<Vec<_>>(), [[expected]]);
+    }
 }

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorla_client::{ArrayRequest, Error, TaskItems};
+use quorla_client::{ArrayRequest, Error, PLACEHOLDER, TaskItems};
 use quorla_definitions::value::range;
 use serde_json::json;
 
@@ -18,9 +18,6 @@ use crate::job::{advice, input};
 use crate::number::between;
 use crate::output::{Document, Output, Table, printed};
 use crate::session::Session;
-
-/// What the nodes replace with a task's line or index.
-const PLACEHOLDER: &str = "{}";
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla array submit --tasks 0-9999 -- factor {}\n  \
     find /usr/bin -name 'z*' | quorla array submit --from-file - --max-running 8 --wait -- sha256sum {}\n  \

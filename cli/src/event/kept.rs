@@ -2,7 +2,7 @@
 
 use clap::{ArgGroup, Args};
 use quorla_client::amount::size;
-use quorla_client::{EventRange, EventsReplayed, KeptEventView};
+use quorla_client::{EventRange, EventsReplayed, KeptEventView, ReplayTerms};
 use serde_json::json;
 
 use crate::exit::Exit;
@@ -18,9 +18,9 @@ pub(super) const LIST_EXAMPLES: &str = "Examples:\n  quorla event list\n  quorla
     is shown to its publisher, and to tokens that may read all inputs.";
 pub(super) const REPLAY_EXAMPLES: &str = "Examples:\n  quorla event replay invoice --since 2h --dry-run\n  \
     quorla event replay invoice --from 120 --to 180\n\n\
-    The definition gets a run for each of these events that it reads, the oldest first, also if it has had one before. \
-    Other definitions and waiting jobs get nothing. `quorla event list` shows the numbers. To repeat only failed runs, use \
-    `quorla job retry --definition NAME --state failed`.";
+    The definition gets a run for each of these events that it reads, the oldest first. Events that have a live or \
+    succeeded run of it are left out, so the command can be repeated. Other definitions and waiting jobs get nothing. \
+    `quorla event list` shows the numbers.";
 
 /// Characters of an input that the table shows.
 const INPUT_CHARS_SHOWN: usize = 60;
@@ -45,6 +45,9 @@ pub(crate) struct Replay {
     definition: String,
     #[command(flatten)]
     bounds: EventBounds,
+    /// Also run events that already have a run that is active or has succeeded
+    #[arg(long)]
+    again: bool,
     /// Show which events would get a run, and start none
     #[arg(long)]
     dry_run: bool,
@@ -128,7 +131,7 @@ fn input(event: &KeptEventView) -> String {
 }
 
 pub(super) async fn replay(arguments: Replay, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let Replay { definition, bounds, dry_run, idempotency_key } = arguments;
+    let Replay { definition, bounds, again, dry_run, idempotency_key } = arguments;
     if idempotency_key.is_some()
         && [bounds.since, bounds.until].iter().any(|moment| matches!(moment, Some(Moment::Ago(_))))
     {
@@ -141,14 +144,22 @@ pub(super) async fn replay(arguments: Replay, session: &Session, output: &Output
     while let Some(range) = next {
         let first = range.first.unwrap_or(1);
         let key = idempotency_key.as_ref().map(|key| format!("{key}/{first}"));
-        let replayed = client.replay_events(&definition, range, dry_run, key).await.inspect_err(|_| {
+        let terms = ReplayTerms { dry_run, again, idempotency_key: key };
+        let replayed = client.replay_events_with(&definition, range, terms).await.inspect_err(|_| {
             if !all.runs.is_empty() && !dry_run {
                 output.say(format!("quorla: {} runs were started; to continue, use --from {first}", all.runs.len()));
             }
         })?;
         all.runs.extend(replayed.runs);
         all.left_out.extend(replayed.left_out);
+        all.handled.extend(replayed.handled);
         next = replayed.next;
+    }
+    if !all.handled.is_empty() {
+        output.say(format!(
+            "quorla: events that {definition} has handled are left out: {}; --again runs them too",
+            all.handled.len()
+        ));
     }
     if !all.left_out.is_empty() {
         let numbers: Vec<String> = all.left_out.iter().map(u64::to_string).collect();
@@ -157,7 +168,7 @@ pub(super) async fn replay(arguments: Replay, session: &Session, output: &Output
              published them itself: {}",
             numbers.join(", ")
         ));
-    } else if all.runs.is_empty() {
+    } else if all.runs.is_empty() && all.handled.is_empty() {
         output.say(format!("quorla: no kept event of this range is for {definition}; see quorla event list"));
     }
     let mut table = Table::new(["EVENT", "RUN"]);
@@ -167,7 +178,11 @@ pub(super) async fn replay(arguments: Replay, session: &Session, output: &Output
     let ids = all.runs.iter().filter_map(|run| run.job_id).map(|job| job.to_string()).collect();
     printed(
         output,
-        &Document { json: json!({"runs": to_json(&all.runs), "left_out": all.left_out}), table, ids },
+        &Document {
+            json: json!({"runs": to_json(&all.runs), "left_out": all.left_out, "handled": all.handled}),
+            table,
+            ids,
+        },
         Exit::OK,
     )
 }

@@ -49,6 +49,13 @@ fn summary(explanation: &JobExplanation, on_screen: bool) -> Table {
     table.maybe("function", job.function.as_ref().map(function_name));
     table.pair("state", if on_screen { state_on_screen(job) } else { job.state.to_string() });
     table.pair("why", if on_screen { with_units(&explanation.why) } else { explanation.why.clone() });
+    if let Some(diagnosis) = &explanation.diagnosis {
+        table.maybe("due", diagnosis.due.as_ref());
+        table.maybe("failed job", Some(diagnosis.job).filter(|failed| *failed != job.id));
+        table.maybe("item", diagnosis.item.as_ref());
+        table.maybe("error", diagnosis.error.as_ref().filter(|error| **error != explanation.why));
+        table.maybe("to repeat", diagnosis.command.as_ref());
+    }
     table.maybe("since", explanation.since_ms.map(|ms| format!("{}, {}", date(ms), ago(ms, *now_ms))));
     table.maybe("until", job.until_ms.map(|ms| left(ms, *now_ms)));
     table.maybe("paused", job.paused.as_ref().map(held));

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use quorla_client::{
-    Client, Error, ErrorCode, JobChange, JobId, JobState, JobView, Payload, Request, RetryTerms, RunStepState,
+    Client, Error, ErrorCode, JobChange, JobId, JobState, JobView, Origin, Payload, Request, RetryTerms, RunStepState,
     RunStepView, StepKind, names_step,
 };
 use serde_json::{Value, json};
@@ -20,17 +20,19 @@ use crate::output::{Output, printed};
 use crate::session::{Connected, Session};
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla job retry last\n  \
-    quorla job retry nightly --from transform --wait\n  quorla job retry 3f2k --from 'implement 2'\n  \
+    quorla job retry nightly --from transform --wait\n  quorla job retry nightly --latest\n  \
+    quorla job retry 3f2k --from 'implement 2'\n  \
     quorla job retry 3f2k --input '{\"order\": 8}'\n  \
     quorla job retry --definition invoice --state failed --dry-run\n  quorla job retry --queue imports --since 2h\n\n\
     Filters and --definition match whole jobs that have no retry yet, oldest first; without --state, those that have \
     failed or exceeded their deadline.\n\n\
     In a run of a definition, steps and tasks that have succeeded do not run again, unless they wait for one that does, \
-    or have `when = \"end\"`. A retry uses the version of the definition that the run had.\n\n\
+    or have `when = \"end\"`. A retry uses the version of the definition that the run had. With --latest, it uses the \
+    current one, with the run's due time, parameters and input.\n\n\
     A program keeps the results of its steps. With --from, that step and all that it has requested later run again; \
     'implement 2' is the second step with this name. Steps with `restart = never` ask first.\n\n\
-    A retry does not wait for the jobs that --after named for the first run. Jobs that were skipped because of this \
-    one stay skipped: retry them, too, once it has succeeded.";
+    A job that --after has skipped or held back keeps that condition. Retry the job that it waits for first; its retry \
+    then waits for that retry.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Retry {
@@ -49,6 +51,12 @@ pub(crate) struct Retry {
     /// Use this input instead: text or JSON, @FILE, or - for standard input
     #[arg(long, value_name = "INPUT", allow_negative_numbers = true, conflicts_with_all = ["definition", "Selection"])]
     input: Option<String>,
+    /// Use the current version of the run's definition, such as a corrected script
+    #[arg(long)]
+    latest: bool,
+    /// Start the job even if its --after conditions are not met
+    #[arg(long, conflicts_with_all = ["definition", "Selection"])]
+    ignore_after: bool,
     /// Wait until the new jobs have ended; the exit code is that of `quorla job wait`. Ctrl-C leaves them running
     #[arg(long)]
     wait: bool,
@@ -65,9 +73,9 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
     if arguments.job.is_none() && arguments.definition.is_none() {
         return retry_matching(arguments, session, output).await;
     }
-    let Retry { job, definition, from, input, wait, dry_run, idempotency_key, .. } = arguments;
+    let Retry { job, definition, from, input, latest, ignore_after, wait, dry_run, idempotency_key, .. } = arguments;
     let input = input::given(input.as_deref(), output).await?.map(Payload::from);
-    let terms = RetryTerms { from, input, idempotency_key };
+    let terms = RetryTerms { from, input, latest, ignore_after, idempotency_key };
     let connected = session.connect().await?;
     let client = &connected.client;
     let Some(name) = definition else {
@@ -75,7 +83,8 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
         if dry_run {
             let job = client.info(of).await?;
             check(client, &job).await?;
-            check_step(client, &job, terms.from.as_deref()).await?;
+            // The current version may have steps that this run lacks.
+            check_step(client, &job, terms.from.as_deref().filter(|_| !latest)).await?;
             warn(&job, None, &terms, output);
             return printed(output, &told(vec![planned(of, job.state)], true), Exit::OK);
         }
@@ -83,21 +92,8 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
         let former = client.info(of).await.ok();
         let new = if terms.input.is_some() { client.info(retried.0).await.ok() } else { None };
         former.iter().for_each(|job| warn(job, new.as_ref(), &terms, output));
-        let origin = former.and_then(|job| job.origin);
-        if let Some(origin) = &origin
-            && let Ok(current) = client.definition(&origin.definition, None).await
-            && current.version != origin.version
-        {
-            output.say(format!(
-                "quorla: the retry uses version {}; for version {}: quorla definition run {}",
-                origin.version, current.version, origin.definition
-            ));
-        }
-        if let Some(run) = origin.and_then(|origin| origin.run) {
-            output.say(format!(
-                "quorla: only this step runs again; to continue its run: quorla job retry {}",
-                run.short()
-            ));
+        if let Some(origin) = former.and_then(|job| job.origin).filter(|_| !latest) {
+            tell_of_run(client, &origin, retried.0, output).await;
         }
         return accepted(client, retried, wait, session, output).await;
     };
@@ -131,14 +127,32 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
     session.patiently(&format!("wait for the retries of {name}"), until_ended(client, &jobs, None, output)).await
 }
 
+/// Says what the retry of a definition's job leaves as it was.
+async fn tell_of_run(client: &Client, origin: &Origin, retry: JobId, output: &Output) {
+    if let Ok(current) = client.definition(&origin.definition, None).await
+        && current.version != origin.version
+    {
+        output.say(format!(
+            "quorla: the retry uses version {}; for version {}, once it has ended: quorla job retry {} --latest",
+            origin.version,
+            current.version,
+            origin.run.unwrap_or(retry).short()
+        ));
+    }
+    if let Some(run) = origin.run {
+        output.say(format!("quorla: only this step runs again; to continue its run: quorla job retry {}", run.short()));
+    }
+}
+
 fn states_of(selection: &Selection) -> Result<Vec<JobState>, Fault> {
     JobChange::Retry.states(&selection.state).map_err(|error| Fault::usage(format!("retry jobs: {}", error.message)))
 }
 
 async fn retry_matching(arguments: Retry, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let Retry { selection, from, wait, dry_run, idempotency_key, .. } = arguments;
-    if from.is_some() {
-        return Err(Fault::usage("retry jobs: --from is for one job, or for the runs of one definition"));
+    let Retry { selection, from, latest, wait, dry_run, idempotency_key, .. } = arguments;
+    if from.is_some() || latest {
+        let flag = if latest { "--latest" } else { "--from" };
+        return Err(Fault::usage(format!("retry jobs: {flag} is for one job, or for the runs of one definition")));
     }
     let connected = session.connect().await?;
     let bulk = Bulk { change: JobChange::Retry, dry_run, idempotency_key, prints: dry_run || !wait };

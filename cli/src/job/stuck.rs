@@ -31,9 +31,14 @@ fn help(group: &StuckGroup) -> String {
     let job = group.job.map(|job| job.short()).unwrap_or_default();
     let name = group.name.as_deref().unwrap_or_default();
     let help = match group.reason {
+        _ if let Some(command) = &group.command => command.clone(),
         StuckReason::QueueIsPaused => {
             format!("quorla queue resume {}", shell_words(std::slice::from_ref(&group.queue)))
         }
+        StuckReason::BreakerHasTripped => format!(
+            "fix what its jobs fail on; to start them at once: quorla queue resume {}",
+            shell_words(std::slice::from_ref(&group.queue))
+        ),
         StuckReason::JobIsPaused => format!("quorla job resume {job}"),
         StuckReason::RunFailed if group.job.is_none() => format!("quorla definition run {name}"),
         StuckReason::RunsAreSkipped if group.job.is_none() => {

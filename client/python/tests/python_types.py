@@ -60,6 +60,7 @@ RECEIVED = [
     "ReplayedEvent",
     "StepView",
     "JobExplanation",
+    "Diagnosis",
     "JobHistory",
     "ArrayView",
     "Stuck",

@@ -325,7 +325,11 @@ def test_kept_events_are_listed_and_replayed_to_a_later_definition(real: DevClus
     first, again = (client.replay_events("late", first=1, idempotency_key="once") for _ in range(2))
     assert ([run["number"] for run in first["runs"]], again) == (numbers, first)
     assert client.input(str(first["runs"][69]["job_id"])) == b"69"
-    assert len(real.quorla("event", "replay", "late", "--key", "0", "--to", str(numbers[3]), "-o", "id").split()) == 2
+    repeated = client.replay_events("late", first=1)
+    assert not repeated["runs"] and repeated["handled"] == numbers
+    assert len(client.replay_events("late", first=1, again=True, dry_run=True)["runs"]) == 70
+    replay = ["event", "replay", "late", "--key", "0", "--to", str(numbers[3]), "-o", "id"]
+    assert [len(real.quorla(*replay, *more).split()) for more in ([], ["--again"])] == [0, 2]
     assert client.queue("late")["waiting"] == 72
     assert next(client.audit(action="event.replay"))["target"] == "late"
 

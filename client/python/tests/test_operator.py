@@ -52,6 +52,16 @@ def test_a_revocation_names_the_tokens_that_stay_valid() -> None:
         assert "warning" not in run(cluster, "token revoke spare").stderr
 
 
+def test_a_change_names_its_cluster_if_another_could_have_been_meant() -> None:
+    with Cluster() as cluster:
+        assert "this went to" not in run(cluster, "queue pause a").stderr
+        run(cluster, f"login {cluster.token} --profile other").check_returncode()
+        said = run(cluster, "queue pause b").stderr
+        assert "quorla: this went to the cluster " in said and said.endswith("(profile dev)\n")
+        for line in ["queue list", "queue pause c --profile other"]:
+            assert "this went to" not in run(cluster, line).stderr
+
+
 def test_a_list_on_a_terminal_says_that_it_leaves_out_other_teams() -> None:
     screen, device = pty.openpty()
     with Cluster() as cluster, os.fdopen(screen, "rb"), os.fdopen(device, "wb") as terminal:
@@ -107,6 +117,6 @@ def test_an_item_never_becomes_code_in_the_script_of_an_array(tmp_path: Path) ->
     (tmp_path / "items").write_text("plain\n$(echo code)\n")
     with Cluster() as cluster:
         refused = run(cluster, "array submit --from-file", tmp_path / "items", "--", "sh", "-c", "echo {}")
-        assert refused.returncode == 2 and "item 2 has '$'" in refused.stderr and '"$1"' in refused.stderr
-        with quorla.Client(cluster.url, cluster.token) as client, pytest.raises(quorla.Refused, match="item 2 has ' '"):
+        assert refused.returncode == 2 and "item 2 has a space" in refused.stderr and '"$1"' in refused.stderr
+        with quorla.Client(cluster.url, cluster.token) as client, pytest.raises(quorla.Refused, match="item 2 has a"):
             client.submit_array(["sh", "-c", "echo {}"], ["plain", "two words"])

@@ -188,6 +188,14 @@ def test_a_local_step_that_has_lost_a_race_is_undone(cluster: AnyCluster) -> Non
     assert (cluster.run(outrun).result, effects) == (1, ["seat", ("seat", "SEAT")])
 
 
+def test_an_undo_that_was_not_needed_is_retried_only_on_demand(cluster: AnyCluster) -> None:
+    run = cluster.run(script, [{"value": "seat", "name": "book", "undo": "take_back"}])
+    [undo] = [step["job"]["id"] for step in cluster.client.steps(run.id) if step["kind"] == "undo"]
+    with pytest.raises(quorla.Refused, match="--ignore-after"):
+        cluster.client.retry(undo)
+    assert effects == ["seat"]
+
+
 def test_a_failed_undo_is_in_the_failure_once_and_its_retry_undoes_the_step(cluster: AnyCluster) -> None:
     steps: list[Any] = [{"value": "seat", "name": "book", "undo": "flaky_undo"}, {"value": "pay!"}]
     run = cluster.run(script, [{"function": "script", "value": steps}])

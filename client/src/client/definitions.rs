@@ -6,11 +6,35 @@ use quorla_api::{
     ApplyDefinition, ChangeDefinition, Definition, DefinitionApplied, DefinitionChange, DefinitionHistory,
     DefinitionPage, DefinitionReply, DefinitionRequest, DefinitionSummary, DefinitionView, DueTimes, EventPublished,
     EventRange, EventsReplayed, JobId, KeptEventPage, KeptEventsQuery, LARGE_INPUT_PATH, Payload, PublishEvent,
-    ReplayEvents, Reply, Request, RetryRun, StartRun, Submitted, limits::STDIN_BYTES_MAX,
+    ReplayEvents, Reply, Request, RetryOptions, RetryRun, StartRun, Submitted, limits::STDIN_BYTES_MAX,
 };
 
 use super::{Client, foreign};
 use crate::error::Error;
+
+/// Options of [`Client::apply_definition_with`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ApplyTerms {
+    /// Only says what would change.
+    pub dry_run: bool,
+    /// The version that must be the current one. With 0, the definition must be new.
+    pub if_version: Option<u32>,
+    /// Accepts the definition although it lacks some `applied_overlays` of the current version.
+    pub drop_overlays: bool,
+    /// A request that is repeated with the same key takes effect once.
+    pub idempotency_key: Option<String>,
+}
+
+/// Options of [`Client::replay_events_with`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReplayTerms {
+    /// Only says which events would get a run.
+    pub dry_run: bool,
+    /// Also starts a run for events that have one of this definition which is live or has succeeded.
+    pub again: bool,
+    /// A request that is repeated with the same key takes effect once.
+    pub idempotency_key: Option<String>,
+}
 
 /// Options of [`Client::start_run_with`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,6 +58,10 @@ pub struct RetryTerms {
     pub from: Option<String>,
     /// Another input for everything that runs again.
     pub input: Option<Payload>,
+    /// For a run: it gets the current version of its definition, and keeps its due time, parameters and input.
+    pub latest: bool,
+    /// It starts even if the jobs in its `after` have not ended in the required way.
+    pub ignore_after: bool,
     /// A retry that is repeated with the same key takes effect once.
     pub idempotency_key: Option<String>,
 }
@@ -70,8 +98,21 @@ impl Client {
         definition: Definition,
         idempotency_key: Option<String>,
     ) -> Result<DefinitionApplied, Error> {
+        self.apply_definition_with(definition, ApplyTerms { idempotency_key, ..ApplyTerms::default() }).await
+    }
+
+    /// As [`Client::apply_definition`], with options.
+    ///
+    /// # Errors
+    /// As [`Client::replace_definition`].
+    pub async fn apply_definition_with(
+        &self,
+        definition: Definition,
+        terms: ApplyTerms,
+    ) -> Result<DefinitionApplied, Error> {
+        let ApplyTerms { dry_run, if_version, drop_overlays, idempotency_key } = terms;
         let request_id = self.draw_request_id();
-        let apply = ApplyDefinition { request_id, definition, dry_run: false, idempotency_key, if_version: None };
+        let apply = ApplyDefinition { request_id, definition, dry_run, idempotency_key, if_version, drop_overlays };
         ask_for!(self, DefinitionRequest::Apply(Box::new(apply)), None, Applied).map(|applied| *applied)
     }
 
@@ -85,10 +126,8 @@ impl Client {
         version: u32,
         idempotency_key: Option<String>,
     ) -> Result<DefinitionApplied, Error> {
-        let request_id = self.draw_request_id();
-        let if_version = Some(version);
-        let apply = ApplyDefinition { request_id, definition, dry_run: false, idempotency_key, if_version };
-        ask_for!(self, DefinitionRequest::Apply(Box::new(apply)), None, Applied).map(|applied| *applied)
+        let terms = ApplyTerms { if_version: Some(version), idempotency_key, ..ApplyTerms::default() };
+        self.apply_definition_with(definition, terms).await
     }
 
     /// Says what [`Client::apply_definition`] would do, and changes nothing.
@@ -96,9 +135,7 @@ impl Client {
     /// # Errors
     /// As [`Client::apply_definition`].
     pub async fn check_definition(&self, definition: Definition) -> Result<DefinitionApplied, Error> {
-        let request_id = self.draw_request_id();
-        let apply = ApplyDefinition { request_id, definition, dry_run: true, idempotency_key: None, if_version: None };
-        ask_for!(self, DefinitionRequest::Apply(Box::new(apply)), None, Applied).map(|applied| *applied)
+        self.apply_definition_with(definition, ApplyTerms { dry_run: true, ..ApplyTerms::default() }).await
     }
 
     /// Pauses, resumes, rolls back or removes a definition. Returns its new state; `None` if it was removed.
@@ -190,17 +227,18 @@ impl Client {
         ask_for!(self, DefinitionRequest::Run(start), Some(job_id), Started)
     }
 
-    /// As [`Client::retry`], from a step of a run, or with another input.
+    /// As [`Client::retry`], from a step of a run, with another input, or on the current version of a definition.
     ///
     /// # Errors
     /// As [`Client::retry`]; [`Error::Refused`] if the job has no such step.
     pub async fn retry_with(&self, of: JobId, terms: RetryTerms) -> Result<Submitted, Error> {
-        let RetryTerms { from, input, idempotency_key } = terms;
-        if from.is_none() && input.is_none() {
+        let RetryTerms { from, input, latest, ignore_after, idempotency_key } = terms;
+        let options = RetryOptions { latest, ignore_after };
+        if from.is_none() && input.is_none() && options == RetryOptions::default() {
             return self.retry(of, idempotency_key).await;
         }
         let job_id = if of.is_array() { self.draw_array_id() } else { self.draw_job_id() };
-        let retry = RetryRun { job_id, of, from, input, idempotency_key };
+        let retry = RetryRun { job_id, of, from, input, idempotency_key, options };
         ask_for!(self, DefinitionRequest::Retry(retry), Some(job_id), Started)
     }
 
@@ -245,8 +283,8 @@ impl Client {
         ask_for!(self, DefinitionRequest::KeptEvents(KeptEventsQuery { range, read: self.read }), None, KeptEvents)
     }
 
-    /// Starts a run of a definition for each of the oldest kept events of a range that it reads. `next` of the reply is the rest
-    /// of the range, which needs another idempotency key.
+    /// Starts a run of a definition for each of the oldest kept events of a range that it reads, and has not handled. `next` of
+    /// the reply is the rest of the range, which needs another idempotency key.
     ///
     /// # Errors
     /// [`Error::Refused`] with `invalid_request` if the definition does not read such events; as [`Client::submit`].
@@ -257,8 +295,23 @@ impl Client {
         dry_run: bool,
         idempotency_key: Option<String>,
     ) -> Result<EventsReplayed, Error> {
+        self.replay_events_with(definition, range, ReplayTerms { dry_run, again: false, idempotency_key }).await
+    }
+
+    /// As [`Client::replay_events`], with options.
+    ///
+    /// # Errors
+    /// As [`Client::replay_events`].
+    pub async fn replay_events_with(
+        &self,
+        definition: &str,
+        range: EventRange,
+        terms: ReplayTerms,
+    ) -> Result<EventsReplayed, Error> {
+        let ReplayTerms { dry_run, again, idempotency_key } = terms;
         let request_id = self.draw_request_id();
-        let replay = ReplayEvents { request_id, definition: definition.to_owned(), range, dry_run, idempotency_key };
+        let replay =
+            ReplayEvents { request_id, definition: definition.to_owned(), range, dry_run, idempotency_key, again };
         ask_for!(self, DefinitionRequest::ReplayEvents(Box::new(replay)), None, Replayed).map(|replayed| *replayed)
     }
 }

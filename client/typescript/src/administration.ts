@@ -45,11 +45,12 @@ export class Administration extends FileMethods {
 
   /**
    * Creates a definition, or a new version of it. With `dryRun`, it is only checked. With `ifVersion`, it is refused unless that
-   * is its current version; 0 means that it must be new.
+   * is its current version; 0 means that it must be new. If the current version was applied with overlays, it is
+   * refused unless it has the same `applied_overlays`, or `dropOverlays` is true.
    */
   async applyDefinition(
     definition: NewDefinition,
-    options: Changing & { dryRun?: boolean; ifVersion?: number } = {},
+    options: Changing & { dryRun?: boolean; ifVersion?: number; dropOverlays?: boolean } = {},
   ): Promise<api.DefinitionApplied> {
     const withFiles = async (part: { job?: NewJob }) => ({
       ...part,
@@ -61,7 +62,7 @@ export class Administration extends FileMethods {
     };
     const applied = await this.ask<api.DefinitionApplied>(
       "POST",
-      `/v1/definitions${query({ dryRun: options.dryRun, ifVersion: options.ifVersion })}`,
+      `/v1/definitions${query({ dryRun: options.dryRun, ifVersion: options.ifVersion, dropOverlays: options.dropOverlays })}`,
       sent,
       options,
     );

@@ -44,17 +44,18 @@ export class Catalog extends Administration {
   }
 
   /**
-   * Starts a run of a definition for each kept event in the range that it reads, the oldest first, also if it has had
-   * one before. For all of them, say `first: 1`.
+   * Starts a run of a definition for each kept event in the range that it reads, the oldest first. For all of
+   * them, say `first: 1`. Events that have a live or succeeded run of it are left out, unless `again` is true.
    */
   async replayEvents(
     definition: string,
-    options: EventBounds & Changing & { dryRun?: boolean },
+    options: EventBounds & Changing & { again?: boolean; dryRun?: boolean },
   ): Promise<api.EventsReplayed> {
     if ((options.first ?? options.since ?? options.key) === undefined)
       throw new TypeError("say which events are replayed: with first, since or key");
-    const path = `${route("definitions", definition)}/replay${query({ dryRun: options.dryRun })}`;
-    const whole: api.EventsReplayed = { runs: [], left_out: [] };
+    const path = `${route("definitions", definition)}/replay${query({ dryRun: options.dryRun, again: options.again })}`;
+    const handled: number[] = [];
+    const whole: api.EventsReplayed = { runs: [], left_out: [], handled };
     let rest: api.EventsReplayed["next"] = rangeOf(options);
     while (rest) {
       const idempotencyKey: string | null | undefined =
@@ -62,6 +63,7 @@ export class Catalog extends Administration {
       const part: api.EventsReplayed = await this.ask("POST", path, rest, { ...options, idempotencyKey });
       whole.runs.push(...part.runs);
       whole.left_out.push(...part.left_out);
+      handled.push(...(part.handled ?? []));
       rest = part.next;
     }
     return whole;

@@ -395,11 +395,19 @@ export class Client extends Erasures {
     return this.ask<api.QueueView>("POST", `${route("queues", queue)}/share`, { fair_by: fairBy }, options);
   }
 
-  /** Runs an ended job again, as a new job. Steps that have succeeded before `fromStep` keep their results. */
-  async retry(job: string, options: Changing & { fromStep?: string; value?: unknown } = {}): Promise<string> {
-    const { fromStep, value } = options;
+  /**
+   * Runs an ended job again, as a new job. Steps that have succeeded before `fromStep` keep their results. With
+   * `latest`, a run gets the current version of its definition, and keeps its due time, parameters and input. A job that
+   * its `after` has skipped keeps that condition, unless `ignoreAfter` is true.
+   */
+  async retry(
+    job: string,
+    options: Changing & { fromStep?: string; value?: unknown; latest?: boolean; ignoreAfter?: boolean } = {},
+  ): Promise<string> {
+    const { fromStep, value, latest, ignoreAfter } = options;
     if (value !== undefined) warnOfKept(await this.info(job, options), fromStep);
-    const changes = fromStep === undefined && value === undefined ? undefined : { from: fromStep, input: plain(value) };
+    const isChanged = fromStep !== undefined || value !== undefined || latest || ignoreAfter;
+    const changes = isChanged ? { from: fromStep, input: plain(value), latest, ignore_after: ignoreAfter } : undefined;
     return (
       await this.ask<api.Submitted>("POST", `${route("jobs", job)}/${changes ? "rerun" : "retry"}`, changes, options)
     ).job_id;

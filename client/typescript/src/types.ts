@@ -972,6 +972,8 @@ export type EventView = {
 
 /** What a replay has started. */
 export type EventsReplayed = {
+  /** The numbers of events that got no run, because they have one of this definition that is live or has succeeded. */
+  handled?: Array<number>;
   /** The numbers of events that may not start this definition: it is outside of the limits of their publisher, or one of its own jobs has published them. */
   left_out: Array<number>;
   /** The range for the next request, if there may be more. */
@@ -2580,6 +2582,8 @@ export type OrderRecorded = {
 export type Origin = {
   /** What started the run. */
   cause: Cause;
+  /** For a run that may read a due time, and was started without one: the time of that start, which takes its place. */
+  default_due_ms?: number | null;
   /** Its name. */
   definition: string;
   /** For a run that an event has started: the key of that event. */

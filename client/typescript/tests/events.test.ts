@@ -153,6 +153,8 @@ test("kept events are listed, and replayed to a later definition", async () => {
   await client.pauseQueue("late");
   await client.applyDefinition({ name: "late", on: { event: "sold" }, job: { command: ["cat"], queue: "late" } });
   for (const _ of [1, 2]) await client.replayEvents("late", { first: 1, idempotencyKey: "once" });
+  assert.deepEqual(await client.replayEvents("late", { first: 1 }), { runs: [], left_out: [], handled: numbers });
+  assert.equal((await client.replayEvents("late", { first: 1, again: true, dryRun: true })).runs.length, 70);
   assert.equal((await client.limitQueue("late", { starts: 5, per: "1m" })).waiting, 70);
   await client.shareQueue("shops", "shop");
   const { limits } = await client.limitQueue("shops", { runningEach: 3, rateEach: "2/min", breaker: "5/30s" });

@@ -163,6 +163,14 @@ inBoth("a person is told of an interrupted step", async (cluster) => {
   );
 });
 
+inBoth("an undo that was not needed is retried only on demand", async (cluster) => {
+  const run = await cluster.run(script, [{ value: "seat", name: "book", undo: "take_back" }]);
+  const undo = (await Array.fromAsync(cluster.client.steps(run.id))).find(({ kind }) => kind === "undo");
+  assert(undo);
+  await assert.rejects(cluster.client.retry(undo.job.id), /--ignore-after/);
+  assert.deepEqual(effects, ["seat"]);
+});
+
 inBoth("a failed undo is in the failure once, and its retry undoes the step", async (cluster) => {
   const value: Line[] = [{ value: "seat", name: "book", undo: "flaky_undo" }, { value: "pay!" }];
   const run = await cluster.run(script, [{ function: "script", value }]);

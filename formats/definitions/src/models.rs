@@ -7,12 +7,14 @@ use quorla_api::{Definition, ModelProvider, Models, ModelsFault, ModelsPlace, Mo
 use serde_json::{Value, json};
 
 use crate::mistake::{KeyLocation, Mistake};
+use crate::overlay::APPLIED_OVERLAYS;
+use crate::read::texts;
 use crate::tree::{Entry, Kind, Node};
 use crate::value::span_ms;
 use crate::write::{Pairs, inline, key};
 
 /// The keys at the top of the file, beside [`SHARED_KEYS`].
-pub(crate) const TOP_KEYS: [&str; 4] = ["name", "models", "teams", "private"];
+pub(crate) const TOP_KEYS: [&str; 5] = ["name", "models", "teams", "private", APPLIED_OVERLAYS];
 /// The keys of a provider, beside [`SHARED_KEYS`].
 pub(crate) const PROVIDER_KEYS: [&str; 5] = ["url", "model", "format", "secret", "price"];
 /// Keys of a provider that can also be at the top, as defaults.
@@ -38,7 +40,11 @@ pub(crate) fn read(top: &Entry<'_>, names: &Entry<'_>) -> Result<Definition, Mis
     // The JSON of the API.
     let definition = match names.find("names").is_some_and(|names| names.is_table() && names.find("url").is_none()) {
         true => top.read()?,
-        false => Definition { name: name.text()?, ..Definition::of_models(models(top, names)?) },
+        false => Definition {
+            name: name.text()?,
+            applied_overlays: texts(top, APPLIED_OVERLAYS)?,
+            ..Definition::of_models(models(top, names)?)
+        },
     };
     let place = |key| if key == Some("name") { &name.place } else { &names.place };
     definition.check().map_err(|fault| place(fault.key).refused(&fault.error))?;

@@ -9,12 +9,16 @@ use quorla_api::{FilesDigest, nearest};
 
 use crate::keys::{self, FLAGS};
 use crate::mistake::{KeyLocation, Mistake, shortened};
-use crate::read::{Parsed, read_tree};
+use crate::read::{Parsed, read_tree, texts};
 use crate::syntax::{self, Format};
 use crate::tree::{Entry, Kind, Node};
 
 /// The key of an overlay that lists the keys to remove.
 pub(crate) const UNSET: &str = "unset";
+/// The key of an overlay that lists the names which the definition does not have.
+pub(crate) const ADD: &str = "add";
+/// The key of a definition that lists the overlays which it was made with.
+pub(crate) const APPLIED_OVERLAYS: &str = "applied_overlays";
 
 /// Tables whose names users choose, beside those of a job such as `env`.
 const NAMED_BY_USERS: [&str; 3] = ["params", "models", "teams"];
@@ -76,7 +80,15 @@ impl DefinitionFile {
         }
         merge(&mut self.0, &overlay, true)?;
         remove(&mut self.0, UNSET);
-        check_names(&overlay, &[&before])?;
+        remove(&mut self.0, ADD);
+        let added = texts(&overlay, ADD)?;
+        let mut set = Vec::new();
+        check_names(&overlay, "", &[&before], &added, &mut set)?;
+        for path in overlay.find(ADD).iter().flat_map(Entry::items) {
+            if !set.contains(&path.text()?) {
+                return Err(path.place.wrong(format!("this overlay sets no name {:?}", shortened(&path.text()?))));
+            }
+        }
         self.read()
     }
 }
@@ -138,7 +150,7 @@ fn merge_steps(old: &mut [Node], new: &Entry<'_>) -> Result<(), Mistake> {
         let name = step.require("name", "the step to change")?;
         let text = name.text()?;
         let Some(position) = old.iter().position(|step| name_of(step) == Some(text.as_str())) else {
-            return Err(not_in_definition(&name.place, &text, old.iter().filter_map(name_of)));
+            return Err(not_in_definition(&name.place, &text, old.iter().filter_map(name_of), None));
         };
         if !changed.insert(position) {
             return Err(name.place.wrong("the overlay has this step twice; keep one"));
@@ -149,21 +161,38 @@ fn merge_steps(old: &mut [Node], new: &Entry<'_>) -> Result<(), Mistake> {
 }
 
 /// Refuses names that the definition does not have, such as a misspelt variable: the old value would silently stay in use.
-/// `known` are the same table of the definition, and those that it takes defaults from.
-fn check_names(part: &Entry<'_>, known: &[&Node]) -> Result<(), Mistake> {
+/// `known` are the same table of the definition, and those that it takes defaults from. `added` are the paths in `add`. `set` gets
+/// the paths of all names, which begin with `prefix`.
+fn check_names(
+    part: &Entry<'_>,
+    prefix: &str,
+    known: &[&Node],
+    added: &[String],
+    set: &mut Vec<String>,
+) -> Result<(), Mistake> {
     for table in part.entries()? {
         if table.name == "steps" {
             for step in table.items() {
                 let Some(name) = name_of(step.node) else { continue };
                 let Some(old) = known.iter().find_map(|top| step_named(top, name)) else { continue };
-                check_names(&table.child(name, step.node), &[known, &[old]].concat())?;
+                check_names(
+                    &table.child(name, step.node),
+                    &format!("steps.{name}."),
+                    &[known, &[old]].concat(),
+                    added,
+                    set,
+                )?;
             }
         } else if let Some(kind) = kind_of_names(table.name).filter(|_| table.is_table()) {
             let tables = known.iter().flat_map(|part| pairs(part)).filter(|(key, _)| kind_of_names(key) == Some(kind));
             let names: BTreeSet<&str> =
                 tables.flat_map(|(_, table)| pairs(table)).map(|(name, _)| name.as_str()).collect();
-            if let Some(unknown) = table.entries()?.iter().find(|entry| !names.contains(entry.name)) {
-                return Err(not_in_definition(&unknown.place, unknown.name, names.iter().copied()));
+            for entry in table.entries()? {
+                let path = format!("{prefix}{}.{}", table.name, entry.name);
+                if !names.contains(entry.name) && !added.contains(&path) {
+                    return Err(not_in_definition(&entry.place, entry.name, names.iter().copied(), Some(&path)));
+                }
+                set.push(path);
             }
         }
     }
@@ -179,11 +208,19 @@ fn kind_of_names(key: &str) -> Option<&str> {
     }
 }
 
-fn not_in_definition<'a>(place: &KeyLocation, name: &str, known: impl Iterator<Item = &'a str>) -> Mistake {
+/// `path` is set if `add` can declare the name.
+fn not_in_definition<'a>(
+    place: &KeyLocation,
+    name: &str,
+    known: impl Iterator<Item = &'a str>,
+    path: Option<&str>,
+) -> Mistake {
     let name = shortened(name);
-    let advice = match nearest(&name, known) {
-        Some(meant) => format!("did you mean `{meant}`?"),
-        None => "an overlay adds no names, so add it there first".to_owned(),
+    let advice = match (nearest(&name, known), path) {
+        (Some(meant), None) => format!("did you mean `{meant}`?"),
+        (Some(meant), Some(path)) => format!("did you mean `{meant}`? If it is new, write add = [{path:?}]"),
+        (None, Some(path)) => format!("if it is new, write add = [{path:?}]"),
+        (None, None) => "an overlay adds no steps, so add it there first".to_owned(),
     };
     place.wrong(format!("the definition has no {name:?}; {advice}"))
 }

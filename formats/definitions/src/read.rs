@@ -10,7 +10,8 @@ use quorla_api::{
 use serde_json::Value;
 
 use crate::mistake::{KeyLocation, Mistake, shortened};
-use crate::overlay::UNSET;
+use crate::overlay::{ADD, APPLIED_OVERLAYS, UNSET};
+use crate::overrides::StepOverrides;
 use crate::settings::{PROGRAM, Settings};
 use crate::syntax::{self, Format};
 use crate::tree::{Entry, Kind, Node};
@@ -18,7 +19,7 @@ use crate::value::{range, span_ms};
 use crate::{files, service, trigger};
 
 /// The keys that don't describe a job, at the top of a file and in a step.
-pub(crate) const TOP_KEYS: [&str; 18] = [
+pub(crate) const TOP_KEYS: [&str; 19] = [
     "name",
     "on",
     "steps",
@@ -37,6 +38,7 @@ pub(crate) const TOP_KEYS: [&str; 18] = [
     "models",
     "retention",
     "retention_ms",
+    APPLIED_OVERLAYS,
 ];
 pub(crate) const STEP_KEYS: [&str; 12] = [
     "name",
@@ -72,6 +74,8 @@ pub struct Parsed {
     pub definition: Definition,
     /// The location of the key `name`.
     pub name_place: KeyLocation,
+    /// The defaults that its steps replace.
+    pub overrides: StepOverrides,
 }
 
 /// The top of a file or one of its steps, and the fields of its job.
@@ -107,7 +111,8 @@ pub(crate) fn read_tree(root: &Node) -> Result<Parsed, Mistake> {
     let top = Entry::root(root);
     if let Some(names) = top.find("models") {
         let definition = crate::models::read(&top, &names)?;
-        return Ok(Parsed { definition, name_place: top.require("name", "the name of the definition")?.place });
+        let name_place = top.require("name", "the name of the definition")?.place;
+        return Ok(Parsed { definition, name_place, overrides: StepOverrides::default() });
     }
     check_placement(&top, &TOP_KEYS)?;
     let shared = Settings::default().read(&top, &TOP_KEYS)?;
@@ -125,7 +130,7 @@ pub(crate) fn read_tree(root: &Node) -> Result<Parsed, Mistake> {
         // A program next to steps stays with the run, where the check of the definition refuses it.
         of_run.extend(PROGRAM);
     }
-    inherit(&mut steps, &shared.without(&OF_RUN_ALONE).without(&PROGRAM))?;
+    let overrides = inherit(&mut steps, &shared.without(&OF_RUN_ALONE).without(&PROGRAM))?;
     let run = Part::new(top, if steps.is_empty() { shared } else { shared.only(&of_run) })?;
     let has_program = steps.is_empty() && hook_options.publish.is_none();
     let job = if has_program { run.program("`command`, `function` or `steps`")? } else { run.settings.job()? };
@@ -135,9 +140,10 @@ pub(crate) fn read_tree(root: &Node) -> Result<Parsed, Mistake> {
     service::read(&run.table, &mut definition)?;
     definition.retention_ms = retention(&run.table)?;
     definition.needs = texts(&run.table, "needs")?;
+    definition.applied_overlays = texts(&run.table, APPLIED_OVERLAYS)?;
     check_references(&steps, &definition)?;
     definition.check().map_err(|fault| fault.step.map_or(&run, |position| &steps[position]).locate(&fault))?;
-    Ok(Parsed { definition, name_place: name.place })
+    Ok(Parsed { definition, name_place: name.place, overrides })
 }
 
 /// Reads and checks a job from a JSON object with the keys that a job has in a file. It need not have a command or a function.
@@ -231,20 +237,24 @@ fn step_parts<'a>(steps: &Entry<'a>) -> Result<Vec<Part<'a>>, Mistake> {
     parts.collect()
 }
 
-fn inherit(steps: &mut [Part<'_>], defaults: &Settings) -> Result<(), Mistake> {
+fn inherit(steps: &mut [Part<'_>], defaults: &Settings) -> Result<StepOverrides, Mistake> {
+    let mut overrides = StepOverrides::default();
     if steps.is_empty() {
-        return Ok(());
+        return Ok(overrides);
     }
     // A default must be valid even if every step replaces it. `backoff_max` depends on the `backoff` of each step.
     defaults.without(&["backoff_max"]).job()?;
     // Without commands, a default that only commands can have is not dropped, but refused.
     let has_commands = steps.iter().any(|step| !step.settings.is_function());
     let for_functions = if has_commands { defaults.for_functions() } else { defaults.clone() };
-    for Part { settings, .. } in steps {
+    for Part { table, settings } in steps {
         let defaults = if settings.is_function() { &for_functions } else { defaults };
+        settings.check_gets_overlay(defaults)?;
+        let step = table.node.find("name").and_then(Node::text).unwrap_or_default();
+        overrides.0.extend(settings.replaced_variables(defaults).into_iter().map(|name| (step.to_owned(), name)));
         *settings = std::mem::take(settings).or(defaults);
     }
-    Ok(())
+    Ok(overrides)
 }
 
 /// Refuses keys that exist, but not in this table. The nearest known key would be misleading advice for them.
@@ -258,7 +268,7 @@ fn check_placement(table: &Entry<'_>, own: &[&str]) -> Result<(), Mistake> {
             }
             key if STEP_KEYS.contains(&key) => "only a step can have this key",
             key if TOP_KEYS.contains(&key) => "a step can't have this key; move it above the steps",
-            UNSET => "only an overlay can have this key; name the file with --overlay",
+            UNSET | ADD => "only an overlay can have this key; name the file with --overlay",
             "cron" => "write the cron line as `schedule` in `on`",
             "delay" => "a definition has no delay; use `at` in `on` to start it later",
             _ => continue,
@@ -337,7 +347,7 @@ fn tasks(table: &Entry<'_>) -> Result<Tasks, Mistake> {
 }
 
 /// The value of a key that has one text, or a list of them.
-fn texts<'a>(table: &Entry<'a>, key: &'a str) -> Result<Vec<String>, Mistake> {
+pub(crate) fn texts<'a>(table: &Entry<'a>, key: &'a str) -> Result<Vec<String>, Mistake> {
     table.find(key).map_or_else(|| Ok(Vec::new()), |entry| entry.items().iter().map(Entry::text).collect())
 }
 

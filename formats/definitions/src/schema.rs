@@ -14,7 +14,7 @@ use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
 use crate::keys::{BACKOFF, BACKOFF_PARTS, FLAGS, Flag, Form};
-use crate::overlay::UNSET;
+use crate::overlay::{ADD, UNSET};
 use crate::read::{STEP_KEYS, TESTS, TOP_KEYS};
 use crate::service::{EVERY_NODE, MILLISECONDS, UNTIL_DONE};
 use crate::value::{RESTARTS, SIGNALS};
@@ -42,7 +42,8 @@ pub fn schema() -> Value {
 #[must_use]
 pub fn overlay_schema() -> Value {
     let unset = about("Keys of the definition to remove, such as `on` or `env.DEBUG`.", one_or_list(text()));
-    let mut schema = file(Keys::from_iter([(UNSET.to_owned(), unset)]), &[]);
+    let add = about("Names that only this overlay has, such as `env.SENTRY_DSN`.", one_or_list(text()));
+    let mut schema = file(Keys::from_iter([(UNSET.to_owned(), unset), (ADD.to_owned(), add)]), &[]);
     schema["title"] = "Quorla overlay".into();
     let mut schema = Schema::try_from(schema).expect("a schema is an object");
     RecursiveTransform(|part: &mut Schema| drop(part.remove("required"))).transform(&mut schema);

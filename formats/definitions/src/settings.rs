@@ -87,6 +87,28 @@ impl Settings {
         self
     }
 
+    /// The variables of these defaults that it sets itself.
+    pub(crate) fn replaced_variables(&self, defaults: &Self) -> Vec<String> {
+        let variables = defaults.only(&["env", "secrets"]);
+        let replaced = variables.0.keys().filter(|field| self.overlapping(field).is_some());
+        replaced.filter_map(|field| Some(field.split_once('.')?.1.to_owned())).collect()
+    }
+
+    /// Refuses a default from an overlay that would not reach this step, because the definition gives it another value.
+    pub(crate) fn check_gets_overlay(&self, defaults: &Self) -> Result<(), Mistake> {
+        let is_of_overlay = |setting: &Setting| setting.place.line != KeyLocation::BELOW_OVERLAY;
+        for (field, default) in defaults.0.iter().filter(|(_, default)| is_of_overlay(default)) {
+            let is_same = self.0.get(field).is_some_and(|own| own.value == default.value);
+            if let Some(own) = self.overlapping(field).filter(|own| !is_of_overlay(own) && !is_same) {
+                return Err(default.place.wrong(format!(
+                    "`{}` in the definition would keep its value; name it in `unset`, or set it in that step of the overlay",
+                    own.place.key
+                )));
+            }
+        }
+        Ok(())
+    }
+
     pub(crate) fn is_function(&self) -> bool {
         self.0.get("function").is_some_and(|setting| !setting.value.is_null())
     }

@@ -10,6 +10,7 @@ use quorla_api::{
 use serde_json::{Value, json};
 
 use crate::keys::{self, BACKOFF, BACKOFF_PARTS, FLAGS, Form};
+use crate::overlay::APPLIED_OVERLAYS;
 use crate::settings::{defaults_of, is_json};
 use crate::tree::{Kind, Node};
 use crate::value::backoff;
@@ -29,7 +30,8 @@ pub(crate) struct DefinitionKeys {
 pub fn as_toml(definition: &Definition) -> String {
     match definition.kind() {
         DefinitionKindRef::Models(models) => {
-            format!("name = {}\n{}", quoted(&definition.name), crate::models::as_toml(models))
+            let overlays: String = overlays(definition).iter().map(|pair| assignment(pair) + "\n").collect();
+            format!("name = {}\n{overlays}{}", quoted(&definition.name), crate::models::as_toml(models))
         }
         DefinitionKindRef::Job(_)
         | DefinitionKindRef::Pipeline(_)
@@ -61,6 +63,7 @@ impl DefinitionKeys {
     pub(crate) fn of(definition: &Definition) -> Self {
         let Definition { name, on, job, steps, hook_options, params, .. } = definition;
         let mut top = pairs([("name", json!(name))]);
+        top.extend(overlays(definition));
         top.extend(on.as_ref().map(|on| table("on", trigger(on, hook_options))));
         top.extend(pairs([("params", json!((!params.is_empty()).then_some(params)))]));
         // Steps would inherit a label at the top, so one that some steps lack is written under `job`.
@@ -123,6 +126,11 @@ fn pairs<const N: usize>(values: [(&str, Value); N]) -> Pairs {
         .filter(|(_, value)| !value.is_null())
         .map(|(key, value)| (key.to_owned(), value.into()))
         .collect()
+}
+
+fn overlays(definition: &Definition) -> Pairs {
+    let names = &definition.applied_overlays;
+    pairs([(APPLIED_OVERLAYS, json!((!names.is_empty()).then_some(names)))])
 }
 
 fn table(key: &str, pairs: Pairs) -> (String, Node) {

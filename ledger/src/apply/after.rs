@@ -25,10 +25,12 @@ pub(crate) fn check_waits_for_none(spec: &JobSpec) -> Result<(), Refusal> {
 impl<R: Records> Transaction<'_, R> {
     /// A job can wait only for jobs that exist. So no two jobs can wait for each other.
     pub(crate) fn check_after(&self, spec: &JobSpec) -> Result<(), Refusal> {
-        if self.hot().dependents.len() + spec.after.len() > DEPENDENCIES_MAX {
-            return Err(Refusal::LedgerIsFull);
-        }
+        self.check_room_for_dependencies(spec.after.len())?;
         spec.after.iter().try_for_each(|after| self.check_known(spec.team(), after.job))
+    }
+
+    pub(super) fn check_room_for_dependencies(&self, added: usize) -> Result<(), Refusal> {
+        if self.hot().dependents.len() + added > DEPENDENCIES_MAX { Err(Refusal::LedgerIsFull) } else { Ok(()) }
     }
 
     fn check_known(&self, team: TeamId, job: JobId) -> Result<(), Refusal> {
@@ -106,7 +108,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     /// Whether a job or an array has ended in the required way.
-    fn is_met(&self, after: After) -> bool {
+    pub(super) fn is_met(&self, after: After) -> bool {
         after.when == When::End || self.ended_with(after.job) == Some(after.when)
     }
 

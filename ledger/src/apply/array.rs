@@ -1,5 +1,7 @@
 //! Accepts arrays: new ones, retries of ended ones, and steps of runs. `array_end.rs` ends them.
 
+use quorla_api::check_items_stay_text;
+
 use crate::{
     apply::{
         Outcome,
@@ -65,6 +67,9 @@ impl<R: Records> Transaction<'_, R> {
         };
         let item_bytes_max = upload.as_ref().map_or_else(|| digits(last), |upload| upload.item_bytes_max);
         check_widest(spec, item_bytes_max).map_err(Refusal::SpecIsInvalid)?;
+        // R168
+        check_items_stay_text(&spec.program.command, upload.as_ref().and_then(|upload| upload.special_item))
+            .map_err(|error| Refusal::SpecIsInvalid(SpecFault::Invalid(error.message)))?;
         let new = NewArray {
             request,
             digest,
@@ -193,6 +198,7 @@ impl<R: Records> Transaction<'_, R> {
         let progress = ArrayProgress { fair, ..ArrayProgress::fresh(&new, state, Bytes(size.0 + new.item_bytes.0)) };
         let request = new.request;
         let digest = new.digest;
+        self.link_retry(new.retry_of, id);
         let record = new.record(order, now, first_event);
         self.put(tables::array(id), &record);
         self.put_bytes(tables::spec(id), &bytes);

@@ -97,6 +97,7 @@ impl<R: Records> Transaction<'_, R> {
         self.delete(tables::spec(id));
         self.forget_unarchived(End { at, job: id });
         self.forget_spending(record.team(), id);
+        self.unlink_retry(record.retry_of, id);
         if let Some(owner) = record.items_of.filter(|owner| *owner != id) {
             self.lend_items(owner, |borrowers| borrowers - 1);
         }

@@ -111,6 +111,7 @@ impl<R: Records> Transaction<'_, R> {
         self.forget_notification(record);
         self.erase_notification(job);
         self.forget_run(record);
+        self.unlink_retry(record.retry_of, job);
         self.forget_spending(record.team(), job);
         for attempt in &record.attempts {
             self.delete(tables::tails(job, attempt.placed.fence));

@@ -211,6 +211,7 @@ impl<R: Records> Transaction<'_, R> {
         self.put_bytes(tables::spec(job), &bytes);
         self.note_call(&record, request, digest);
         self.list_run(&record);
+        self.link_retry(retry_of, job);
         if let Some(replacing) = replacing {
             self.replace_earlier(&mut record, replacing);
         }

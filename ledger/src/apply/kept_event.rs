@@ -2,6 +2,8 @@
 //!
 //! Keeping is never refused: the leader removes what exceeds the retention. `receive.rs` gives the events to steps.
 
+use std::collections::BTreeMap;
+
 use quorla_api::{EventRange, EventTopic, EventsReplayed, Payload, ReplayedEvent};
 
 use crate::{
@@ -15,15 +17,28 @@ use crate::{
     ids::{JobId, Principal, TeamId},
     kept_event::{KeptEntry, KeptEvent, KeptHead, ReplayKept, Topic, TopicSpan},
     ledger::Records,
+    limits::EVENT_READERS_MAX,
+    record::{JobRecord, JobState},
     reply::{Refusal, Reply},
     spec::check::SpecFault,
     tables,
     units::Bytes,
+    version::EVENT_RUNS_COUNTED,
 };
+
+/// Definitions that one event remembers. Its readers can change while it is kept.
+const HANDLERS_MAX: usize = 4 * EVENT_READERS_MAX;
 
 impl<R: Records> Transaction<'_, R> {
     /// Adds an event to its topic. `from` is the definition whose job has published it.
-    pub(super) fn keep_event(&mut self, topic: &Topic, by: Principal, from: Option<String>, input: &[u8]) -> KeptEvent {
+    pub(super) fn keep_event(
+        &mut self,
+        topic: &Topic,
+        by: Principal,
+        from: Option<String>,
+        handled_by: BTreeMap<String, u32>,
+        input: &[u8],
+    ) -> KeptEvent {
         let mut head = self.kept_head(topic.team);
         head.last += 1;
         let number = head.last;
@@ -39,6 +54,7 @@ impl<R: Records> Transaction<'_, R> {
             limits: self.limits_of_event(by, &topic.of.name).cloned(),
             from,
             input_bytes: Bytes::of(input),
+            handled_by,
         };
         let entry = KeptEntry::Event(Box::new(event.clone()));
         head.bytes.0 += entry.bytes().0;
@@ -66,10 +82,31 @@ impl<R: Records> Transaction<'_, R> {
         self.read::<Payload>(&key).expect("R102: an input is kept with its event").into_bytes()
     }
 
+    /// R171: changes how many runs of this job's definition have handled its event, if it is the run of a kept one. The record
+    /// comes on top of the bound of R8, once for each run that the command accepts or ends.
+    pub(super) fn count_run_of_event(&mut self, run: &JobRecord, change: fn(u32) -> u32) {
+        let (Some(name), Some(number)) = (run.definition(), run.origin().and_then(|origin| origin.event_number)) else {
+            return;
+        };
+        let Some(mut event) = self.kept_event(run.team(), number) else { return };
+        let runs = change(event.handled_by.remove(name).unwrap_or(0));
+        if runs > 0 && event.handled_by.len() < HANDLERS_MAX {
+            event.handled_by.insert(name.to_owned(), runs);
+        }
+        self.put_uncounted(tables::kept_event(run.team(), number), KeptEntry::Event(Box::new(event)));
+    }
+
+    /// After the end of a job. A run that a later one has replaced has done what its definition asks for.
+    pub(super) fn uncount_failed_run(&mut self, ended: &JobRecord) {
+        if !matches!(ended.state, JobState::Succeeded { .. }) && ended.replaced_by().is_none() {
+            self.count_run_of_event(ended, |runs| runs.saturating_sub(1));
+        }
+    }
+
     /// Starts runs in the order of their events. If a later one has no room, the reply says where to continue.
     pub(super) fn replay_events(&mut self, replay: ReplayKept) -> Outcome {
-        let ReplayKept { request, name, range, numbers, mut next, last, seed } = replay;
-        let digest = request::digest("replay", &codec::encode(&(&name, &range)));
+        let ReplayKept { request, name, range, numbers, mut next, last, seed, again } = replay;
+        let digest = request::digest(if again { "replay again" } else { "replay" }, &codec::encode(&(&name, &range)));
         if let DedupResult::Repeated(reply) = self.admit(&request, &digest)? {
             return Ok(reply);
         }
@@ -86,7 +123,13 @@ impl<R: Records> Transaction<'_, R> {
                 replayed.left_out.push(event.number);
                 continue;
             }
-            let run = self.new_run_of_event(&record, &event.topic, self.kept_input(request.team, &event));
+            // R171
+            if !again && event.handled_by.contains_key(&name) {
+                replayed.handled.push(event.number);
+                continue;
+            }
+            let number = Some(event.number).filter(|_| !self.replays_before(EVENT_RUNS_COUNTED));
+            let run = self.new_run_of_event(&record, &event.topic, number, self.kept_input(request.team, &event));
             match self.start(run, seed) {
                 Ok(job) => replayed.runs.push(ReplayedEvent { number: event.number, job_id: Some(job) }),
                 Err(refusal) if replayed.runs.is_empty() => return Err(refusal),

@@ -1,5 +1,10 @@
 //! Repeats an ended job, task, array or run as a new one, because ended jobs never change (I6).
 
+mod conditions;
+mod latest;
+
+use quorla_api::RetryOptions;
+
 use crate::{
     apply::{
         Outcome,
@@ -32,21 +37,30 @@ pub(super) struct Repetition<'a> {
     pub(super) from_step: Option<u32>,
 }
 
+impl RetryFrom {
+    fn digest(&self) -> Digest {
+        match (&self.from, self.input.as_deref().map(serde_bytes::Bytes::new)) {
+            changes if self.options != RetryOptions::default() => {
+                request::digest("retry with options", &codec::encode(&(self.job, changes, self.options)))
+            }
+            (None, None) => request::digest("retry", &self.job.0.to_be_bytes()),
+            changes => request::digest("retry from", &codec::encode(&(self.job, changes))),
+        }
+    }
+}
+
 impl<R: Records> Transaction<'_, R> {
     pub(crate) fn retry_from(&mut self, retry: RetryFrom) -> Outcome {
-        let RetryFrom { request, job, from, input, seed, from_step } = retry;
+        let digest = retry.digest();
+        let RetryFrom { request, job, from, input, seed, from_step, options } = retry;
         check_kind(if job.is_array() { request.id.is_array() } else { request.id.is_plain() })?;
-        let digest = match (&from, input.as_deref().map(serde_bytes::Bytes::new)) {
-            (None, None) => request::digest("retry", &job.0.to_be_bytes()),
-            changes => request::digest("retry from", &codec::encode(&(job, changes))),
-        };
         if let DedupResult::Repeated(reply) = self.admit(&request, &digest)? {
             return Ok(reply);
         }
         if self.hot().is_live(job) {
             return Err(Refusal::JobIsLive);
         }
-        let ended = job.is_plain().then(|| self.ended_job(job)).flatten();
+        let mut ended = job.is_plain().then(|| self.ended_job(job)).flatten();
         ended.iter().try_for_each(JobRecord::check_unmanaged)?;
         if ended.as_ref().is_some_and(|record| record.question().is_some() && record.attempts_made == 0) {
             return Err(Refusal::QuestionIsNotRetried);
@@ -60,13 +74,16 @@ impl<R: Records> Transaction<'_, R> {
             // A specification is kept exactly as long as its job, which is not live.
             None => self.read(&tables::spec(job)).ok_or(Refusal::JobIsUnknown)?,
         };
-        (spec.not_before_ms, spec.after) = (None, Vec::new());
-        let has_new_input = input.is_some();
+        spec.not_before_ms = None;
+        spec.after = if options.ignore_after { Vec::new() } else { self.conditions_of_retry(job, &spec)? };
+        let latest = options.latest.then(|| self.move_to_latest(&request, ended.as_mut(), &mut spec, from.as_deref()));
+        let latest = latest.transpose()?;
+        let has_new_input = input.is_some() || options.latest;
         if let Some(input) = input {
             spec.set_input(input);
         }
         let run = ended.as_ref().and_then(|record| record.run());
-        let mut plan = run.map_or_default(|_| self.plan_of(job));
+        let mut plan = latest.unwrap_or_else(|| run.map_or_default(|_| self.plan_of(job)));
         let unknown =
             || DefinitionRefusal::StepIsUnknown { steps: plan.iter().map(|step| step.name.clone()).collect() };
         let from = from.filter(|_| from_step.is_none() || run.is_some());

@@ -87,6 +87,7 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn list_run(&mut self, record: &JobRecord) {
         let Some(name) = record.definition() else { return };
         self.put(tables::run(record.team(), name, record.id), RunRecord { job: record.id, retried_by: None });
+        self.count_run_of_event(record, |runs| runs.saturating_add(1));
         if let Some(job) = record.retry_of {
             self.put(tables::run(record.team(), name, job), RunRecord { job, retried_by: Some(record.id) });
         }
@@ -231,7 +232,15 @@ impl<R: Records> Transaction<'_, R> {
     /// R63: what the program at this position has requested in the run that this one repeats.
     fn steps_before_retry(&self, run: &JobRecord, position: usize) -> Option<EarlierSteps> {
         let before = self.ended_job(run.retry_of.filter(|_| !self.replays_before(EFFECTS_UNDONE))?)?;
-        let job = before.run()?.steps.get(position)?.job.filter(|job| job.is_plain())?;
+        let steps = &before.run()?.steps;
+        // R170: on another version, the step may have had another position.
+        let position = if before.origin().map(|origin| origin.version) == run.origin().map(|origin| origin.version) {
+            position
+        } else {
+            let name = self.plan_of(run.id).swap_remove(position).name;
+            self.plan_of(before.id).iter().position(|step| step.name == name)?
+        };
+        let job = steps.get(position)?.job.filter(|job| job.is_plain())?;
         self.ended_job(job).map_or_else(|| Some(EarlierSteps::default()), |record| record.steps_left_behind())
     }
 

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use quorla_api::limits::{RUN_DATA_BYTES_MAX, STDIN_BYTES_MAX};
+use quorla_api::{
+    check_items_stay_text, first_special_item,
+    limits::{RUN_DATA_BYTES_MAX, STDIN_BYTES_MAX},
+};
 
 use crate::{
     apply::{array::check_widest, transaction::Transaction},
@@ -15,7 +18,7 @@ use crate::{
     run::{Flaw, Hindrance, Part, PlannedStep, RunProgress, Skip, StepFault, StepOutput},
     tables,
     units::Bytes,
-    version::{FILES_ACCOUNTED, MASKED_RESULTS_REFUSED},
+    version::{FILES_ACCOUNTED, ITEMS_STAY_TEXT, MASKED_RESULTS_REFUSED},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -87,6 +90,13 @@ impl<R: Records> Transaction<'_, R> {
             step.spec.program.options.files_from.clear();
         }
         let Some(sources) = &step.sources else { return Ok(step) };
+        // R168
+        let special = first_special_item(&sources.items).filter(|_| !self.replays_before(ITEMS_STAY_TEXT));
+        if check_items_stay_text(&step.spec.program.command, special).is_err() {
+            // The fault is in this step's own command, so a retry keeps the step that has named the items.
+            let source = u32::try_from(position).expect("a plan is short");
+            return Err(Hindrance::Fault(StepFault { source, flaw: Flaw::ItemWouldBeCode }));
+        }
         let Some(source) = sources.all().next() else { return Ok(step) };
         let longest = sources.items.iter().map(String::len).max().unwrap_or(0);
         let longest = u32::try_from(longest).expect("an item is bounded");

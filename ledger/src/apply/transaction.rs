@@ -240,6 +240,7 @@ impl<'l, R: Records> Transaction<'l, R> {
         self.emit(Event::JobEnded(record.id));
         self.create_notification(&record);
         self.part_ended(&record);
+        self.uncount_failed_run(&record);
         if record.step_of().is_none() && record.instance().is_none() {
             self.raise_if_failed(record.id, &record.state);
         }

@@ -34,7 +34,7 @@ use crate::{
     tables,
     team::{TeamRefusal, unless_default},
     units::Millis,
-    version::{HOOK_OPTIONS, KEPT_EVENTS, ORIGIN_DETAILS, READERS_LEFT_OUT},
+    version::{DUE_TIMES_GIVEN, EVENT_RUNS_COUNTED, HOOK_OPTIONS, KEPT_EVENTS, ORIGIN_DETAILS, READERS_LEFT_OUT},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -190,7 +190,9 @@ impl<R: Records> Transaction<'_, R> {
             readers.partition(|reader| self.may_start_reader(request, event, &reader.name));
         let (paused, active): (Vec<_>, Vec<_>) = readers.into_iter().partition(|reader| reader.paused.is_some());
         let topic = Topic { team: request.team, of: EventTopic::new(event, key.as_deref()) };
-        let new_run = |reader| self.new_run_of_event(reader, &topic.of, bytes.clone());
+        let is_counted = is_kept && !self.replays_before(EVENT_RUNS_COUNTED);
+        let number = is_counted.then(|| self.kept_head(request.team).last + 1);
+        let new_run = |reader| self.new_run_of_event(reader, &topic.of, number, bytes.clone());
         let runs: Vec<NewRun> = active.iter().map(new_run).collect();
         self.check_room_for_all(
             request.team,
@@ -220,7 +222,8 @@ impl<R: Records> Transaction<'_, R> {
             self.note_dropped(reader, SkipReason::PublisherIsLimited);
         }
         if is_kept {
-            let kept = self.keep_event(&topic, request.principal, own, bytes);
+            let handled_by = published.runs.iter().filter(|_| is_counted).map(|run| (run.definition.clone(), 1));
+            let kept = self.keep_event(&topic, request.principal, own, handled_by.collect(), bytes);
             self.offer_event(&topic, &kept, &mut published);
         }
         Ok(published)
@@ -352,6 +355,12 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn new_run(&self, record: &DefinitionRecord, cause: Cause, input: Option<Vec<u8>>) -> NewRun {
         let VersionRecord { by, template: Template { mut spec, plan, definition }, .. } = self.current_version(record);
         let mut origin = Origin { params: definition.params, ..Origin::new(&record.name, record.version, cause) };
+        // R170: we can't see what a script reads, so a schedule is reason enough.
+        let may_read_due =
+            record.schedule().is_some() || names_due_time(&spec) || plan.iter().any(|step| names_due_time(&step.spec));
+        if origin.due_ms().is_none() && may_read_due && !self.replays_before(DUE_TIMES_GIVEN) {
+            origin.default_due_ms = Some(self.now().0);
+        }
         if origin.due_ms().is_some() && !self.replays_before(ORIGIN_DETAILS) {
             let named = record.schedule().and_then(|schedule| schedule.timezone.as_deref());
             origin.timezone = Some(named.unwrap_or("UTC").to_owned());
@@ -364,11 +373,18 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     /// R131: the run has the key of its event, so that an erasure finds it and its retries, also after that event has expired.
-    pub(super) fn new_run_of_event(&self, record: &DefinitionRecord, topic: &EventTopic, input: Vec<u8>) -> NewRun {
+    pub(super) fn new_run_of_event(
+        &self,
+        record: &DefinitionRecord,
+        topic: &EventTopic,
+        number: Option<u64>,
+        input: Vec<u8>,
+    ) -> NewRun {
         let input = Some(input).filter(|input| !input.is_empty());
         let mut run = self.new_run(record, Cause::Event(topic.name.clone()), input);
         if let Some(origin) = &mut run.spec.origin {
             origin.event_key.clone_from(&topic.key);
+            origin.event_number = number;
         }
         run
     }
@@ -420,6 +436,11 @@ impl<R: Records> Transaction<'_, R> {
         }
         Ok(DONE)
     }
+}
+
+/// Whether a command names `QUORLA_DUE` or `QUORLA_DUE_DATE`.
+fn names_due_time(spec: &JobSpec) -> bool {
+    spec.program.command.iter().any(|word| word.contains("QUORLA_DUE"))
 }
 
 /// Only parameters that the definition has can be set, so that a misspelt name does not leave the default in place.

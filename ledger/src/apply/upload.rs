@@ -1,6 +1,8 @@
 //! Uploads: the items of an array arrive in batches before the array. An upload holds only items, and becomes part of
 //! the array whose submission names their number and digest. An idle upload is removed.
 
+use quorla_api::first_special_item;
+
 use crate::{
     apply::{Outcome, job::check_kind, request, transaction::Transaction},
     array::UploadRecord,
@@ -17,6 +19,7 @@ use crate::{
     spec::check::{SpecFault, no_nul, within},
     tables,
     units::{Bytes, Millis, to_u64},
+    version::ITEMS_STAY_TEXT,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -119,6 +122,7 @@ impl<R: Records> Transaction<'_, R> {
             touched_at: self.now(),
             expiring: false,
             team: put.team,
+            special_item: None,
         })
     }
 
@@ -136,6 +140,9 @@ impl<R: Records> Transaction<'_, R> {
         upload.item_bytes_max = upload.item_bytes_max.max(longest);
         upload.digest = request::digest("upload", &[upload.digest, digest].concat());
         upload.latest = (put.first, digest);
+        if upload.special_item.is_none() && !self.replays_before(ITEMS_STAY_TEXT) {
+            upload.special_item = first_special_item(&put.items).map(|position| put.first + position);
+        }
         upload.touched_at = self.now();
         let reply = upload.reply();
         self.save_upload(upload);

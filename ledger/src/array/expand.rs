@@ -1,9 +1,8 @@
 //! A task's own command: `{}` in the array's becomes the task's item.
 
-use crate::units::to_u64;
+use quorla_api::PLACEHOLDER;
 
-/// What stands for the item in a command.
-pub const PLACEHOLDER: &str = "{}";
+use crate::units::to_u64;
 
 /// The command of the task with this item. The program's name is replaced too.
 #[must_use]

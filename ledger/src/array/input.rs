@@ -3,7 +3,8 @@
 //!
 //! The input is JSON, so the item is escaped as part of a string, and `{}` outside of strings is an empty object.
 
-use super::PLACEHOLDER;
+use quorla_api::PLACEHOLDER;
+
 use crate::units::to_u64;
 
 /// The longest escape of one character: `\u` and four digits.

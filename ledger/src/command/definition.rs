@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorla_api::{DefinitionChange, EventTopic};
+use quorla_api::{DefinitionChange, EventTopic, RetryOptions};
 use serde::{Deserialize, Serialize};
 
 use super::Request;
@@ -152,6 +152,17 @@ pub struct RetryFrom {
     /// For a program: the number of the step that `from` names. It runs afresh, and so do all steps after it.
     #[serde(default)]
     pub from_step: Option<u32>,
+    /// Further ways in which it differs from the ended job.
+    #[serde(default)]
+    pub options: RetryOptions,
+}
+
+impl RetryFrom {
+    /// A retry that changes nothing about the job.
+    #[must_use]
+    pub fn new(request: Request, job: JobId, seed: u64) -> Self {
+        Self { request, job, from: None, input: None, seed, from_step: None, options: RetryOptions::default() }
+    }
 }
 
 /// See [`DefinitionCommand::Publish`].

@@ -40,6 +40,8 @@ struct Submission {
     at: Millis,
     retry_of: Option<JobId>,
     requester: Option<JobId>,
+    /// For a job of a definition: the version.
+    version: Option<u32>,
 }
 
 impl Restriction {
@@ -86,7 +88,9 @@ impl Restriction {
         let Some(origin) = spec.origin.as_ref().filter(|origin| self.names_definition(&origin.definition)) else {
             return false;
         };
-        let earlier = |later: &Submission| Submission::of(records, later.retry_of?);
+        // R170: a retry on another version has none of the earlier run's code.
+        let earlier =
+            |later: &Submission| Submission::of(records, later.retry_of?).filter(|it| it.version == later.version);
         let tries = std::iter::successors(Submission::of(records, origin.run.unwrap_or(job)), earlier);
         let Some(first) = tries.take(RETRIES_FOLLOWED_MAX).last() else { return false };
         let key = tables::definition_version(spec.team(), &origin.definition, origin.version);
@@ -108,11 +112,18 @@ impl Submission {
         if !job.is_plain() {
             let array: ArrayRecord = read(records, &tables::array(job.whole()))?;
             let ArrayRecord { principal, submitted_at: at, retry_of, .. } = array;
-            return Some(Self { principal, at, retry_of, requester: None });
+            return Some(Self { principal, at, retry_of, requester: None, version: None });
         }
         let record: JobRecord = read(records, &tables::live(job)).or_else(|| read(records, &tables::ended(job)))?;
         let requester = record.step_of().map(|of| of.job);
-        Some(Self { principal: record.principal, at: record.submitted_at, retry_of: record.retry_of, requester })
+        let version = record.origin().map(|origin| origin.version);
+        Some(Self {
+            principal: record.principal,
+            at: record.submitted_at,
+            retry_of: record.retry_of,
+            requester,
+            version,
+        })
     }
 }
 

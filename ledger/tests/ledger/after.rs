@@ -1,13 +1,16 @@
 //! Jobs that start after others have ended in the required way (R55).
 
+use quorla_api::RetryOptions;
 use quorla_ledger::{
-    command::{Command, GraphSpec, SubmitGraph},
+    command::{Command, DefinitionCommand, GraphSpec, RetryFrom, SubmitGraph},
     ids::JobId,
     outcome::Exit,
     record::JobState,
     reply::{Refusal, Reply},
     spec::{After, JobSpec, When, check::SpecFault},
+    tables::Table,
     units::Millis,
+    version::RETRIES_KEEP_CONDITIONS,
 };
 
 use crate::{
@@ -146,6 +149,61 @@ fn jobs_that_wait_for_each_other_are_accepted_together_or_not_at_all() {
         assert_eq!(world.ledger.nodes().map(|node| node.held().len()).sum::<usize>(), 1);
         world.end(job, Exit::Code(0));
     }
+}
+
+#[test]
+fn a_skipped_job_is_retried_only_once_the_job_that_it_waits_for_has_been() {
+    let mut world = World::with_node(9).0.at_version(RETRIES_KEEP_CONDITIONS);
+    let build = world.running(plain());
+    let deploy = world.submit(after(&[(build, When::Success)]));
+    world.end(build, Exit::Code(1));
+    world.fire_all();
+    let request = world.request();
+    let refusal = world.refused(Command::Retry { request, job: deploy, seed: 0 });
+    let advice = format!("quorla job retry {}", build.short());
+    assert!(matches!(refusal, Refusal::SpecIsInvalid(SpecFault::Invalid(why)) if why.contains(&advice)));
+
+    let second_build = world.retried(build);
+    let second_deploy = world.retried(deploy);
+    assert!(world.is_blocked(second_deploy));
+    world.end(second_build, Exit::Code(1));
+    world.fire_all();
+    assert!(world.is_skipped(second_deploy));
+
+    let third_build = world.retried(second_build);
+    world.end(third_build, Exit::Code(0));
+    world.fire_all();
+    for skipped in [deploy, second_deploy] {
+        let again = world.retried(skipped);
+        world.end(again, Exit::Code(0));
+    }
+    world.expire_ended(|_| true);
+    assert_eq!(world.count(Table::Retries), 0);
+}
+
+#[test]
+fn a_retry_drops_only_conditions_that_the_job_has_passed_or_that_a_person_waives() {
+    let mut world = World::with_node(9).0.at_version(RETRIES_KEEP_CONDITIONS);
+    let first = world.running(plain());
+    let [passed, held, alarm] =
+        [When::Success, When::Success, When::Failure].map(|when| world.submit(after(&[(first, when)])));
+    world.cancel(held);
+    let held_again = world.retried(held);
+    assert!(world.is_blocked(held_again));
+    world.end(first, Exit::Code(0));
+    world.fire_all();
+    world.plan_all();
+    world.end(passed, Exit::Code(1));
+    assert!(matches!(world.retry_job(alarm), Reply::Refused(Refusal::SpecIsInvalid(_))));
+
+    let options = RetryOptions { ignore_after: true, latest: false };
+    let waived = RetryFrom { options, ..RetryFrom::new(world.request(), alarm, 0) };
+    let Reply::Submitted { job: waived } = world.run(DefinitionCommand::Retry(waived).into()) else {
+        panic!("refused")
+    };
+    world.expire_ended(|job| job.id == first);
+    let passed_again = world.retried(passed);
+    assert!([held_again, waived, passed_again].iter().all(|job| matches!(world.state(*job), JobState::Running(_))));
 }
 
 #[test]

@@ -26,6 +26,7 @@ mod pools;
 mod promises;
 mod records;
 mod replies;
+mod reruns;
 mod secrets;
 mod services;
 mod shared_inputs;

@@ -23,7 +23,7 @@ use quorla_ledger::{
     tables::{self, Table},
     token::{TokenLimits, TokenRole},
     units::Millis,
-    version::KEPT_EVENTS,
+    version::{EVENT_RUNS_COUNTED, KEPT_EVENTS},
 };
 
 use crate::{
@@ -91,9 +91,21 @@ impl World {
     }
 
     fn replay(&mut self, request: Request, numbers: &[u64]) -> EventsReplayed {
+        self.replay_with(request, numbers, false)
+    }
+
+    fn replay_with(&mut self, request: Request, numbers: &[u64], again: bool) -> EventsReplayed {
         let range = EventRange::default();
-        let replay =
-            ReplayKept { request, name: "late".into(), range, numbers: numbers.into(), next: None, last: 9, seed: 0 };
+        let replay = ReplayKept {
+            request,
+            name: "late".into(),
+            range,
+            numbers: numbers.into(),
+            next: None,
+            last: 9,
+            seed: 0,
+            again,
+        };
         match self.run(DefinitionCommand::ReplayEvents(Box::new(replay)).into()) {
             Reply::Definition(DefinitionOutcome::Replayed(replayed)) => *replayed,
             other => panic!("not replayed: {other:?}"),
@@ -283,6 +295,28 @@ fn a_replay_starts_what_the_event_could_have_started_and_takes_effect_once() {
     world.pay("A", "4");
     assert_eq!(world.replay(request, &[1, 2, 3, 4]), replayed);
     assert_eq!(world.runs_of("late").len(), 3);
+}
+
+#[test]
+fn a_replay_leaves_out_the_events_whose_run_is_live_or_has_succeeded() {
+    let mut world = World::with_events(9).at_version(EVENT_RUNS_COUNTED);
+    world.pay("A", "before the definition");
+    world.define(reader("late", "paid"));
+    let [succeeded, failed, retried, _live] = ["2", "3", "4", "5"].map(|input| world.pay("A", input).runs[0].job_id);
+    world.plan_all();
+    for (run, code) in [(succeeded, 0), (failed, 1), (retried, 1)] {
+        world.end(run, Exit::Code(code));
+    }
+    world.retried(retried);
+    world.expire_ended(|run| run.id == succeeded);
+    let mut replay = |again| {
+        let request = world.request();
+        let replayed = world.replay_with(request, &[1, 2, 3, 4, 5], again);
+        (replayed.runs.iter().map(|run| run.number).collect::<Vec<_>>(), replayed.handled)
+    };
+    assert_eq!(replay(false), (vec![1, 3], vec![2, 4, 5]));
+    assert_eq!(replay(false), (vec![], vec![1, 2, 3, 4, 5]));
+    assert_eq!(replay(true), (vec![1, 2, 3, 4, 5], vec![]));
 }
 
 #[test]

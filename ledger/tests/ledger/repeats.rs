@@ -17,7 +17,7 @@ use crate::{build::plain, runs::nightly, world::World};
 impl World {
     pub(crate) fn retry_from_step(&mut self, job: JobId, number: u32) -> Reply {
         let from = Some(number.to_string());
-        let retry = RetryFrom { request: self.request(), job, from, input: None, seed: 0, from_step: Some(number) };
+        let retry = RetryFrom { from, from_step: Some(number), ..RetryFrom::new(self.request(), job, 0) };
         self.run(DefinitionCommand::Retry(retry).into())
     }
 

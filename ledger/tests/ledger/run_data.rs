@@ -1,9 +1,10 @@
 //! Steps that take the results and files of earlier steps, and the parameters of runs.
 
-use quorla_api::{FilesDigest, FilesRef, ResultTest, Saved};
+use quorla_api::{FilesDigest, FilesRef, ResultTest, RetryOptions, Saved, Trigger};
 use quorla_ledger::{
     array,
-    command::{Command, DefinitionCommand, EndAttempt, StartOptions},
+    command::{Command, DefinitionCommand, EndAttempt, RetryFrom, StartOptions},
+    definition::{Template, VersionRecord},
     files::{Needs, Owner},
     ids::{JobId, TeamId},
     ledger::Records as _,
@@ -11,13 +12,13 @@ use quorla_ledger::{
     record::JobState,
     reply::{Refusal, Reply},
     run::{Condition, Flaw, RunStepState, Skip, Sources, StepFault},
-    spec::JobSpec,
+    spec::{JobSpec, Program, check::SpecFault},
     tables::Table,
     units::{Bytes, Millis},
-    version::MASKED_RESULTS_REFUSED,
+    version::{DUE_TIMES_GIVEN, ITEMS_STAY_TEXT, MASKED_RESULTS_REFUSED},
 };
 
-use crate::{build::ended, runs::nightly, world::World};
+use crate::{build::ended, definitions::each_second, runs::nightly, world::World};
 
 /// `fetch` names the tasks of `map`, and `report` gets their results and files.
 fn pipeline() -> World {
@@ -32,6 +33,21 @@ fn pipeline() -> World {
 
 fn printed(text: &[u8]) -> Tail {
     Tail { bytes: text.into(), dropped: Bytes(0) }
+}
+
+/// Applies the next version of the pipeline, which has one more parameter.
+fn revise(world: &mut World, change: impl FnOnce(&mut Template)) {
+    let VersionRecord { mut template, .. } = world.all(Table::DefinitionVersions).pop().unwrap();
+    let name = format!("added{}", template.definition.params.len());
+    template.definition.params.insert(name, "default".into());
+    change(&mut template);
+    world.define(template);
+}
+
+fn retry_on_latest(world: &mut World, run: JobId, from: Option<&str>) -> Reply {
+    let options = RetryOptions { latest: true, ignore_after: false };
+    let retry = RetryFrom { from: from.map(str::to_owned), options, ..RetryFrom::new(world.request(), run, 0) };
+    world.run(DefinitionCommand::Retry(retry).into())
 }
 
 impl World {
@@ -188,4 +204,76 @@ fn a_run_can_replace_only_parameters_that_exist() {
     let fetch = world.advance()[0];
     let origin = world.job(fetch).origin().cloned().unwrap();
     assert_eq!((origin.params["region"].as_str(), origin.due_ms()), ("us", Some(7)));
+}
+
+#[test]
+fn a_retry_on_the_latest_version_has_the_new_code_and_all_that_the_run_was_started_with() {
+    let mut world = pipeline().at_version(DUE_TIMES_GIVEN);
+    let params = [("region".to_owned(), "us".to_owned())].into();
+    let options = Some(Box::new(StartOptions { params, due: Some(Millis(7)), ..StartOptions::default() }));
+    let request = world.request();
+    let run = request.id;
+    let input = Some(b"input".into());
+    world.run(DefinitionCommand::Start { request, name: "nightly".into(), input, seed: 0, options }.into());
+    assert_eq!(world.work(&["map0"]), "fetch > map0 > clean");
+
+    revise(&mut world, |it| it.plan[1].spec.program = Program::new(["fixed", "{}"]));
+    let Reply::Submitted { job: retry } = retry_on_latest(&mut world, run, None) else { panic!("refused") };
+    let task = world.advance()[0];
+    let spec = world.spec_of_step(task);
+    assert_eq!(spec.program.command, ["fixed", "yes"], "the result of `fetch` is kept");
+    let origin = spec.origin.unwrap();
+    assert_eq!((origin.version, origin.due_ms()), (2, Some(7)));
+    assert_eq!(origin.params.values().collect::<Vec<_>>(), ["default", "us"]);
+    assert_eq!(world.input_of(retry), "input");
+}
+
+#[test]
+fn a_retry_on_a_version_with_other_steps_must_be_asked_to_run_them_all() {
+    let mut world = nightly(|_| ()).at_version(DUE_TIMES_GIVEN);
+    let run = world.start();
+    world.work(&["report"]);
+    revise(&mut world, |it| it.plan[1].tasks.as_mut().unwrap().last = 1);
+    let Reply::Refused(Refusal::SpecIsInvalid(SpecFault::Invalid(why))) = retry_on_latest(&mut world, run, None) else {
+        panic!("not refused")
+    };
+    assert!(why.ends_with("--from fetch"), "{why}");
+    retry_on_latest(&mut world, run, Some("fetch"));
+    assert_eq!(world.work(&[]), "fetch > map0 map1 > report > clean");
+}
+
+#[test]
+fn a_run_by_hand_has_a_due_time_if_its_steps_may_read_one_and_a_retry_keeps_it() {
+    let changes: [fn(&mut Template); 3] = [
+        |it| it.definition.on = Some(Trigger::Schedule(each_second())),
+        |it| it.plan[2].spec.program = Program::new(["sh", "-c", "load $QUORLA_DUE_DATE"]),
+        |_| (),
+    ];
+    for (change, has_one) in changes.into_iter().zip([true, true, false]) {
+        let mut world = nightly(change).at_version(DUE_TIMES_GIVEN);
+        let started_ms = world.now;
+        let run = world.start();
+        world.work(&["report"]);
+        world.pass(500);
+        retry_on_latest(&mut world, run, None);
+        let report = world.advance()[0];
+        assert_eq!(world.job(report).origin().unwrap().due_ms(), has_one.then_some(started_ms));
+    }
+}
+
+#[test]
+fn a_printed_item_that_would_become_code_fails_its_step_until_the_command_is_corrected() {
+    let mut world = pipeline().at_version(ITEMS_STAY_TEXT);
+    revise(&mut world, |it| it.plan[1].spec.program = Program::new(["sh", "-c", "convert {}"]));
+    let run = world.start();
+    let fetch = world.advance()[0];
+    world.leave(fetch, 0, printed(b"a.png\n$(b).png\n"), None);
+    assert_eq!(world.work(&[]), "clean");
+    let fault = world.job(run).run().unwrap().steps[1].fault;
+    assert_eq!(fault, Some(StepFault { source: 1, flaw: Flaw::ItemWouldBeCode }));
+
+    revise(&mut world, |it| it.plan[1].spec.program = Program::new(["convert", "{}"]));
+    retry_on_latest(&mut world, run, None);
+    let tasks = world.advance();
+    assert_eq!(tasks.iter().map(|task| world.item_of(*task)).collect::<Vec<_>>(), ["a.png", "$(b).png"]);
 }

@@ -48,14 +48,8 @@ impl World {
     }
 
     pub(crate) fn retry_from(&mut self, job: JobId, from: &str) -> Reply {
-        let retry = RetryFrom {
-            request: self.request(),
-            job,
-            from: Some(from.into()),
-            input: Some(b"new".into()),
-            seed: 0,
-            from_step: None,
-        };
+        let retry =
+            RetryFrom { from: Some(from.into()), input: Some(b"new".into()), ..RetryFrom::new(self.request(), job, 0) };
         self.run(DefinitionCommand::Retry(retry).into())
     }
 

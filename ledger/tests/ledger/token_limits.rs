@@ -96,8 +96,7 @@ impl World {
             key: "k".into(),
             change: StateChange::Reset,
         };
-        let retry =
-            RetryFrom { request: self.request(), job: running, from: None, input: None, seed: 0, from_step: None };
+        let retry = RetryFrom::new(self.request(), running, 0);
         vec![
             Command::Submit(self.submission(spec.clone())),
             Command::SubmitArray(self.submission_of_array(spec.clone(), 2)),

@@ -7,9 +7,10 @@ use quorla_ledger::{
     limits::{ITEMS_PER_BLOCK, Limit, UPLOAD_IDLE_MAX, UPLOADS_MAX, UPLOADS_OF_ONE_MAX},
     outcome::Exit,
     reply::{Refusal, Reply},
-    spec::check::SpecFault,
+    spec::{Program, check::SpecFault},
     tables::Table,
     units::{Bytes, Millis},
+    version::ITEMS_STAY_TEXT,
 };
 
 use crate::{
@@ -48,6 +49,23 @@ impl World {
         let read = |key: &[u8]| quorla_ledger::Records::read(&self.tables, key);
         item(&read, &self.array(array).record, index)
     }
+}
+
+#[test]
+fn an_item_that_would_become_code_is_refused_whichever_piece_has_it() {
+    let mut world = World::with_node(0).0.at_version(ITEMS_STAY_TEXT);
+    let upload = world.upload_id();
+    world.put(upload, 0, (0..ITEMS_PER_BLOCK).map(|number| format!("{number}.png")).collect());
+    let Reply::ItemsPut { items, digest } = world.put(upload, ITEMS_PER_BLOCK, vec!["a b.png".into()]) else {
+        panic!("refused")
+    };
+    let mut submit = world.array_of(upload, Tasks::Items { count: items, digest });
+    submit.spec.program = Program::new(["sh", "-c", "convert {}"]);
+    let refusal = world.refused(Command::SubmitArray(submit.clone()));
+    let named = format!("item {items} has");
+    assert!(matches!(refusal, Refusal::SpecIsInvalid(SpecFault::Invalid(why)) if why.starts_with(&named)));
+    submit.spec.program = Program::new(["sh", "-c", "convert \"$1\"", "sh", "{}"]);
+    world.accept_array(submit);
 }
 
 #[test]

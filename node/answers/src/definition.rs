@@ -15,17 +15,18 @@ pub(super) mod warnings;
 use std::sync::Arc;
 
 use quorla_api::{
-    ApplyDefinition, ChangeDefinition, DefinitionApplied, DefinitionChange, DefinitionReply, DefinitionRequest,
-    ErrorBody, ErrorCode, EventTopic, JobId, Payload, PublishEvent, ReadLevel, Reply, RetryRun, Schedule, StartRun,
-    Trigger, check_params, limits::EVENT_BYTES_MAX,
+    ApplyDefinition, ChangeDefinition, Definition, DefinitionApplied, DefinitionChange, DefinitionReply,
+    DefinitionRequest, ErrorBody, ErrorCode, EventTopic, JobId, Payload, PublishEvent, ReadLevel, Reply, RetryRun,
+    Schedule, StartRun, Trigger, check_params, limits::EVENT_BYTES_MAX,
 };
 use quorla_calendar::Calendar;
 use quorla_ledger::{
-    check_stateless,
+    Ledger, check_stateless,
     command::{Command, DefinitionCommand, FirstDue, Publish, RetryFrom, StartOptions},
     definition::{DefinitionOutcome, DefinitionRefusal},
     reply::{self, Refusal},
     units::Millis,
+    version::OVERLAYS_RECORDED,
 };
 use quorla_node_http::front::Caller;
 use quorla_node_network::endpoint::ClientCredential;
@@ -101,13 +102,15 @@ impl DefinitionAnswers {
         scope: Scope,
         asked: ApplyDefinition,
     ) -> ApiResult<DefinitionReply> {
-        let ApplyDefinition { request_id, definition, dry_run, idempotency_key: key, if_version } = asked;
+        let ApplyDefinition { request_id, mut definition, dry_run, idempotency_key: key, if_version, drop_overlays } =
+            asked;
         definition
             .check()
             .and_then(|()| definition.check_new())
             .map_err(|fault| refuse::mistake(attempt, &definition, fault))?;
-        let name = &definition.name;
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
+        self.check_overlays(&reading, &mut definition, drop_overlays)?;
+        let name = &definition.name;
         let record = reading.definition(name)?.unwrap_or_default();
         let current = reading.definition_version(name, record.version)?;
         let template = Box::new(template::template(&definition));
@@ -159,6 +162,17 @@ impl DefinitionAnswers {
         let next_due_ms = next_due.map(|due| due.0);
         let applied = DefinitionApplied { name, version, changed, previous, next_due_ms, warnings, update, versions };
         Ok(DefinitionReply::Applied(Box::new(applied)))
+    }
+
+    /// R170: refuses a version that would lose the values of an overlay.
+    fn check_overlays(&self, reading: &Reading, definition: &mut Definition, may_drop: bool) -> ApiResult<()> {
+        // An `apply` that has worked before an upgrade must not end the way back.
+        if self.ledger.inspect(Ledger::command_version) < OVERLAYS_RECORDED {
+            definition.applied_overlays.clear();
+        }
+        let Some(record) = reading.definition(&definition.name)?.filter(|_| !may_drop) else { return Ok(()) };
+        let current = reading.definition_version(&record.name, record.version)?;
+        current.map_or(Ok(()), |current| definition.check_keeps_overlays(&current.template.definition))
     }
 
     /// The job that deploys this version of a service, if it is new or still running.
@@ -214,7 +228,7 @@ impl DefinitionAnswers {
     }
 
     async fn retry_run(&self, attempt: &str, scope: Scope, asked: RetryRun) -> ApiResult<DefinitionReply> {
-        let RetryRun { job_id, of: job, from, input, idempotency_key: key } = asked;
+        let RetryRun { job_id, of: job, from, input, idempotency_key: key, options } = asked;
         let request = scope.request(job_id, key);
         let input = input.map(Payload::into_bytes);
         let from_step = match from.clone() {
@@ -225,7 +239,8 @@ impl DefinitionAnswers {
             }
             None => None,
         };
-        let command = DefinitionCommand::Retry(RetryFrom { request, job, from, input, seed: seed(), from_step });
+        let command =
+            DefinitionCommand::Retry(RetryFrom { request, job, from, input, seed: seed(), from_step, options });
         let (_, reply) = self.ledger.write(attempt, &command.into()).await?;
         submitted(attempt, job_id, reply).map(DefinitionReply::Started)
     }

@@ -10,8 +10,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use quorla_actors::leader_tasks::LeaderTask;
 use quorla_api::{
-    JobId, JobRequest, NotificationState, NotificationTry, NotificationView, Notify, NotifyFormat, ReadLevel,
-    words::shell_words,
+    Diagnosis, JobId, JobRequest, NotificationState, NotificationTry, NotificationView, Notify, NotifyFormat,
+    ReadLevel, words::shell_words,
 };
 use quorla_consensus::Lane;
 use quorla_ledger::{
@@ -30,6 +30,7 @@ use tokio::time::sleep;
 
 use crate::{
     About, handle::LedgerHandle, parts::Parts, reading::Reading, result::ApiResult, scope::Scope, secret::secret_value,
+    view::diagnosis::diagnose,
 };
 
 use post::{Failure, PostInputs, Poster};
@@ -101,14 +102,14 @@ impl Notifier {
 
     async fn try_and_record(&self, job: JobId) -> ApiResult<Option<u64>> {
         // This read fails on a leader that has lost its majority, so such a leader posts nothing.
-        let (pending, question) = {
+        let (pending, question, diagnosis) = {
             let reading = self.ledger.read(Scope::NODE, ATTEMPT, ReadLevel::Linearizable).await?;
             let Some(pending) = reading.pending_notification(job)? else { return Ok(None) };
             let question = reading.question_to_post(&pending)?;
-            (pending, question)
+            (pending, question, diagnose(&reading, job)?)
         };
         let failure = match question {
-            Ok(question) => self.try_once(&pending, question).await.err(),
+            Ok(question) => self.try_once(&pending, question, diagnosis).await.err(),
             Err(failure) => Some(failure),
         };
         let retry_after_ms = failure.as_ref().and_then(|failure| failure.retry_after_ms);
@@ -128,7 +129,12 @@ impl Notifier {
         }
     }
 
-    async fn try_once(&self, pending: &PendingNotification, question: Option<String>) -> Result<(), Failure> {
+    async fn try_once(
+        &self,
+        pending: &PendingNotification,
+        question: Option<String>,
+        diagnosis: Option<Diagnosis>,
+    ) -> Result<(), Failure> {
         // Each team signs with a secret of its own, so that none can imitate the notifications of another.
         let team = pending.job.team();
         let signing =
@@ -137,7 +143,7 @@ impl Notifier {
             Some(name) => secret_value(&self.trust, team, name).await.map_err(|error| error.message)?,
             None => None,
         };
-        self.poster.post(pending, &PostInputs { signing, secret, question }, SystemClock.wall_ms()).await
+        self.poster.post(pending, &PostInputs { signing, secret, question, diagnosis }, SystemClock.wall_ms()).await
     }
 }
 

@@ -112,6 +112,11 @@ impl Reading {
         Ok(self.seen(self.whole(|read| array::task_work(read, job))?.map(|(_, spec)| spec), JobSpec::team))
     }
 
+    /// What `{}` stands for in a task.
+    pub(super) fn item(&self, kept: &StoredArray, index: u32) -> ApiResult<Option<String>> {
+        self.whole(|read| array::item(read, &kept.record, index))
+    }
+
     /// The trace of a job or task.
     pub(super) fn lineage(&self, record: &JobRecord) -> ApiResult<Option<quorla_api::Lineage>> {
         self.whole(|read| record.lineage(read))

@@ -6,6 +6,7 @@ pub(super) mod array;
 pub(super) mod call;
 pub(super) mod cost;
 mod course;
+pub(super) mod diagnosis;
 pub(super) mod failure;
 mod run;
 mod shares;
@@ -275,7 +276,7 @@ pub(crate) fn summary(record: &JobRecord, names: &NodeNames) -> JobSummary {
         step_of: record.parent(),
         due: record
             .origin()
-            .filter(|origin| origin.run.is_none())
+            .filter(|origin| origin.run.is_none() && origin.default_due_ms.is_none())
             .and_then(|origin| quorla_calendar::local_time(origin.due_ms()?, origin.timezone.as_deref()?)),
         team: None,
     }

@@ -141,5 +141,6 @@ async fn functions_and_commands_pass_lists_and_large_results_and_a_failure_is_na
         assert_eq!(result_of(&shell, &format!("mixed/{step}")).await, result, "{step}");
     }
     exits(&shell, 0, "job info mixed/fixed/0").await.has(&["succeeded"]);
+    exits(&shell, 0, "job explain mixed").await.has(&["item\tc\n"]);
     trial.stop().await;
 }

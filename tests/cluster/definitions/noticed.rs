@@ -87,6 +87,34 @@ async fn skipped_and_failed_runs_and_restarting_jobs_are_stuck_and_measured() {
 }
 
 #[tokio::test]
+async fn a_missing_day_is_named_and_repeated_on_the_corrected_script_which_keeps_its_overlay() {
+    let trial = Trial::start(settings(1)).await;
+    let shell = Shell::of(&trial);
+    let yearly = |script: &str| {
+        format!("name = 'yearly'\non.schedule = '0 0 25 12 *'\nenv.DB = 'test'\ncommand = ['sh', '-c', '{script}']")
+    };
+    let overlay = tempfile::NamedTempFile::with_suffix(".toml").unwrap();
+    std::fs::write(overlay.path(), "env.DB = 'live'").unwrap();
+    let with_overlay = ["--overlay", overlay.path().to_str().unwrap()];
+    applies(&shell, 0, &yearly("echo no rows >&2; test $QUORLA_DUE_DATE != 2020-12-25"), &with_overlay).await;
+    let failed = exits(&shell, 0, "definition run yearly --due 2020-12-25 -o id").await.ids()[0];
+    trial.ended(failed).await;
+    exits(&shell, 0, "definition run yearly --due 2021-12-25 --wait").await;
+
+    let corrected = yearly("echo $QUORLA_DUE_DATE $DB");
+    applies(&shell, 2, &corrected, &[]).await.has(&["would lose its values", "--drop-overlays"]);
+    applies(&shell, 0, &corrected, &with_overlay).await;
+    let repeat = format!("job retry {} --latest", failed.short());
+    exits(&shell, 0, "job list --stuck").await.has(&["2020-12-25", &repeat]);
+    exits(&shell, 0, &format!("job explain {failed}")).await.has(&["2020-12-25", "error\tno rows", &repeat]);
+    exits(&shell, 0, &format!("{repeat} --wait")).await;
+    exits(&shell, 0, "job logs last").await.has(&["2020-12-25 live"]);
+    assert_eq!(trial.client.stuck().await.unwrap().groups, []);
+    applies(&shell, 0, &corrected, &["--drop-overlays"]).await.has(&["updated"]);
+    trial.stop().await;
+}
+
+#[tokio::test]
 async fn a_failed_run_is_still_shown_after_retention_has_removed_it() {
     let trial = Trial::start(with(settings(1), "QUORLA__RETENTION__JOBS", "100")).await;
     let shell = Shell::of(&trial);

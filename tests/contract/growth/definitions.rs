@@ -76,7 +76,48 @@ pub(super) fn samples() -> Vec<Box<dyn Sample>> {
         }),
     ];
     samples.extend(of_starts());
+    samples.extend(of_repeats());
     samples
+}
+
+/// What runs a job or an event again, and what tells a person to do so.
+fn of_repeats() -> Vec<Box<dyn Sample>> {
+    let job = r#"{"id": ID, "name": "a", "command": [], "state": "failed", "queue": "q", "priority": 50, "labels": {},
+        "submitted_ms": 1, "attempts_total": 0, "attempts": []}"#;
+    let explanation = r#"{"job": JOB, "why": "", "now_ms": 1, "overtaken": 0, "nodes": [], "deadlines": [],
+        "diagnosis": {"job": ID}}"#;
+    let id = JobId::from_parts(1, 1);
+    let by = Principal([1; 32]);
+    vec![
+        read::<quorla_client::JobExplanation>(&explanation.replace("JOB", job)),
+        read::<quorla_client::RetryRun>(r#"{"job_id": ID, "of": ID, "options": {"latest": true}}"#),
+        read::<quorla_client::ReplayEvents>(
+            r#"{"request_id": ID, "definition": "d", "range": {}, "dry_run": false, "again": true}"#,
+        ),
+        Box::new(quorla_client::EventsReplayed { handled: vec![1], ..Default::default() }),
+        Box::new(quorla_ledger::run::Flaw::ItemWouldBeCode),
+        Box::new(quorla_ledger::kept_event::ReplayKept {
+            request: Request { principal: by, id, key: None, team: TeamId::DEFAULT, trace: None },
+            name: "d".into(),
+            range: quorla_client::EventRange::default(),
+            numbers: Vec::new(),
+            next: None,
+            last: 1,
+            seed: 0,
+            again: true,
+        }),
+        Box::new(quorla_ledger::kept_event::KeptEvent {
+            number: 1,
+            topic: quorla_client::EventTopic::new("paid", None),
+            position: 0,
+            at: Millis(1),
+            by,
+            limits: None,
+            from: None,
+            input_bytes: quorla_ledger::units::Bytes(0),
+            handled_by: [("d".to_owned(), 1)].into(),
+        }),
+    ]
 }
 
 /// What starts a run, and what the run says of that.

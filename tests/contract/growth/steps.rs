@@ -26,7 +26,7 @@ pub(super) fn samples() -> Vec<Box<dyn Sample>> {
     let request = Request { principal: Principal([0; 32]), id: job, key: None, team: TeamId::DEFAULT, trace: None };
     let voided = vec![Reopening { from: 1, fence: Fence(1) }];
     vec![
-        Box::new(RetryFrom { request, job, from: None, input: None, seed: 0, from_step: Some(1) }),
+        Box::new(RetryFrom { from_step: Some(1), ..RetryFrom::new(request, job, 0) }),
         Box::new(StepPage { steps: Vec::new(), next: None, order: Some("a".into()) }),
         Box::new(Flow { repeats_unknown: true, ..Flow::default() }),
         Box::new(StepTerms { keeps_failure: true, ..StepTerms::default() }),

@@ -49,6 +49,7 @@ pub(super) fn samples() -> Vec<Box<dyn Sample>> {
             touched_at: at,
             expiring: false,
             team,
+            special_item: Some(0),
         }),
         Box::new(RegisterNode {
             key: NodeKey([1; 32]),

@@ -148,7 +148,7 @@ impl World {
             (3 | 4, _, Some(job)) => ClientRequest::Retry { request, job },
             (5, _, Some(job)) => {
                 let (from, from_step) = (Some("use".to_owned()), Some(2));
-                let retry = RetryFrom { request: request.clone(), job, from, input: None, seed: 0, from_step };
+                let retry = RetryFrom { from, from_step, ..RetryFrom::new(request.clone(), job, 0) };
                 ClientRequest::Definition { request, command: Box::new(DefinitionCommand::Retry(retry)) }
             }
             _ => ClientRequest::Submit { request, spec: Box::new(workload::trip(&mut self.dice, self.agenda.now())) },

@@ -154,11 +154,17 @@ class AsyncClient(Erasures, AsyncFileMethods):
         return JobId.of(told["job_id"], existing=told["existing"] and key is not None)
 
     async def apply_definition(
-        self, definition: Mapping[str, Any], *, dry_run: bool = False, if_version: int | None = None
+        self,
+        definition: Mapping[str, Any],
+        *,
+        dry_run: bool = False,
+        if_version: int | None = None,
+        drop_overlays: bool = False,
     ) -> DefinitionApplied:
         """Creates a definition, or a new version of it. It has a `name`, a `job` or `steps`, and optionally `on`, as
         `POST /v1/definitions` describes. With `dry_run`, it is only checked. With `if_version`, it is refused unless
-        that is its current version; 0 means that it must be new.
+        that is its current version; 0 means that it must be new. If the current version was applied with overlays, it
+        is refused unless it has the same `applied_overlays`, or `drop_overlays` is true.
 
         A schedule is `"on": {"schedule": {"times": {"cron": "0 8 * * MON"}, "timezone": "Europe/Berlin"}}`.
         """
@@ -166,6 +172,7 @@ class AsyncClient(Erasures, AsyncFileMethods):
         if isinstance(sent.get("steps"), (list, tuple)):
             sent["steps"] = [await self._with_files(step) for step in sent["steps"]]
         query = f"dry_run={to_json(dry_run)}" + ("" if if_version is None else f"&if_version={if_version:d}")
+        query += "&drop_overlays=true" if drop_overlays else ""
         applied: DefinitionApplied = await self.ask("POST", f"/v1/definitions?{query}", sent)
         for warning in applied.get("warnings", ()):
             log.warning("the definition %s: %s", applied["name"], warning)
@@ -358,14 +365,26 @@ class AsyncClient(Erasures, AsyncFileMethods):
         state: str = (await self.ask("POST", f"{_path(job)}/cancel", {"reason": reason}))["state"]
         return state
 
-    async def retry(self, job: str, *, from_step: str | None = None, value: Any = None) -> JobId:
+    async def retry(
+        self,
+        job: str,
+        *,
+        from_step: str | None = None,
+        value: Any = None,
+        latest: bool = False,
+        ignore_after: bool = False,
+    ) -> JobId:
         """Runs an ended job again, as a new job. A run of a definition repeats the steps that did not succeed, and
         `from_step`, with all steps that wait for them. A program repeats `from_step`, such as "implement 2" for the
         second one of that name, and all steps that it has requested later. `value` replaces the input.
+
+        With `latest`, a run gets the current version of its definition, and keeps its due time, parameters and input.
+        A job that its `after` has skipped keeps that condition, unless `ignore_after` is true.
         """
         if value is not None:
             results.warn_of_kept(await self.info(job), from_step)
-        changes = None if from_step is None and value is None else {"from": from_step, "input": value}
+        given = {"from": from_step, "input": value, "latest": latest or None, "ignore_after": ignore_after or None}
+        changes = {name: it for name, it in given.items() if it is not None} or None
         return JobId((await self.ask("POST", f"{_path(job)}/{'rerun' if changes else 'retry'}", changes))["job_id"])
 
     async def cancel_matching(

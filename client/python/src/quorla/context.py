@@ -125,14 +125,16 @@ class Steps:
 
     @property
     def due(self) -> datetime | None:
-        """The due time of the run, in the time zone of its schedule."""
+        """The due time of the run, in the time zone of its schedule. If it was started without one: that moment."""
         cause = self._origin.get("cause")
-        if not isinstance(cause, dict) or "schedule" not in cause:
+        schedule = cause.get("schedule") if isinstance(cause, dict) else None
+        due_ms = schedule["due_ms"] if schedule else self._origin.get("default_due_ms")
+        if due_ms is None:
             return None
         zone: tzinfo = timezone.utc
         if self._origin.get("timezone") not in (None, "UTC"):
             zone = ZoneInfo(self._origin["timezone"])
-        return datetime.fromtimestamp(cause["schedule"]["due_ms"] / 1000, zone)
+        return datetime.fromtimestamp(due_ms / 1000, zone)
 
     @property
     def failed_steps(self) -> list[str]:

@@ -51,21 +51,23 @@ class Events(History):
         last: int | None = None,
         since: datetime | None = None,
         until: datetime | None = None,
+        again: bool = False,
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> EventsReplayed:
-        """Starts a run of a definition for each kept event in the range that it reads, the oldest first, also if it
-        has had one before. For all of them, say `first=1`.
+        """Starts a run of a definition for each kept event in the range that it reads, the oldest first. For all
+        of them, say `first=1`. Events that have a live or succeeded run of it are left out, unless `again` is true.
         """
         if key is None and first is None and since is None:
             raise TypeError("say which events are replayed: with first, since or key")
-        path = path_of("definitions", definition, "replay", dry_run=dry_run)
-        whole: EventsReplayed = {"runs": [], "left_out": [], "next": None}
+        path = path_of("definitions", definition, "replay", dry_run=dry_run, again=again or None)
+        whole: EventsReplayed = {"runs": [], "left_out": [], "handled": [], "next": None}
         rest: Any = _range(key, first, last, since, until)
         while rest:
             part = await self.ask("POST", path, rest, key=idempotency_key and f"{idempotency_key}/{rest['first'] or 1}")
             whole["runs"] += part["runs"]
             whole["left_out"] += part["left_out"]
+            whole["handled"] += part.get("handled", [])
             rest = part["next"]
         return whole
 

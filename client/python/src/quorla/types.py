@@ -879,6 +879,8 @@ class KeptEventView(TypedDict):
 class EventsReplayed(TypedDict):
     """What a replay has started."""
 
+    handled: list[int]
+    """The numbers of events that got no run, because they have one of this definition that is live or has succeeded."""
     left_out: list[int]
     """The numbers of events that may not start this definition: it is outside of the limits of their publisher, or
     one of its own jobs has published them.

@@ -106,7 +106,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
   readonly traceparent?: string;
   /** The parameters of the run, if a definition has created this job. */
   readonly params: Record<string, string>;
-  /** The due time of a scheduled run. */
+  /** The due time of the run. If a definition with a schedule was started without one: that moment. */
   readonly due?: Date;
   /** For a step of a definition that runs after a failure: the steps that have failed. */
   readonly failedSteps: string[];
@@ -130,8 +130,9 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     this.traceparent = given.traceparent ?? undefined;
     this.params = origin?.params ?? {};
     this.failedSteps = origin?.failed_steps ?? [];
-    if (typeof origin?.cause === "object" && "schedule" in origin.cause)
-      this.due = new Date(origin.cause.schedule.due_ms);
+    const cause = origin?.cause;
+    const dueMs = typeof cause === "object" && "schedule" in cause ? cause.schedule.due_ms : origin?.default_due_ms;
+    if (dueMs != null) this.due = new Date(dueMs);
   }
 
   /**

@@ -9,14 +9,21 @@ import { type EarlierSteps, JobRecord, type Slot } from "./record.js";
 export interface Changes {
   from?: string | null;
   input?: unknown;
+  latest?: boolean;
+  ignore_after?: boolean;
 }
 
 /** Runs an ended job again, as a new one that takes over its steps. */
-export function retry(node: Node, job: JobRecord, { from, input }: Changes): api.Submitted {
+export function retry(node: Node, job: JobRecord, { from, input, latest, ignore_after }: Changes): api.Submitted {
   const attempt = `retry the job ${job.name}`;
   if (!job.hasEnded) throw new Refused(`${attempt}: it has not ended`, "job_has_not_ended");
   if (job.kind === "local" || job.question)
     throw invalid(`${attempt}: it is a question, or ran in the process of its job; retry that job`);
+  if (job.reason === "it was skipped" && !job.failedToUndo && !ignore_after) {
+    const why = "it cleans up after a failure or undoes a step, and was skipped because there was no need";
+    throw invalid(`${attempt}: ${why}; to run it anyway, add --ignore-after`);
+  }
+  if (latest) throw invalid(`${attempt}: only a whole run of a definition has a latest version`);
   const next = new JobRecord({ ...job.request, not_before_ms: undefined }, node.now);
   next.earlier = job.stepsLeftBehind();
   next.undoes = job.failedToUndo;

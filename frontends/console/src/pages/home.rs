@@ -48,7 +48,7 @@ pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
         @else if is_unused {
             p.lead { "No job was submitted in the last hour. Try " code { "quorla job run -- echo hi" } "." }
         }
-        @else { p.lead { "No job is paused or lacks a node or worker, and no definition's newest run has failed." } }
+        @else { p.lead { "No job is paused or lacks a node or worker, and no definition lacks a run." } }
     };
     let aside = html! {
         @if open > 0 {
@@ -117,7 +117,9 @@ fn help(visit: &Visit, group: &StuckGroup) -> Markup {
     }
     let name = group.name.as_deref().unwrap_or_default();
     let (action, label) = match (group.reason, group.job) {
-        (StuckReason::QueueIsPaused, _) => {
+        // A new run by the button would not have the due time.
+        (_, None) if let Some(command) = &group.command => return html! { code { (command) } },
+        (StuckReason::QueueIsPaused | StuckReason::BreakerHasTripped, _) => {
             (Action::ResumeQueue { queue: group.queue.clone() }, format!("Resume {}", group.queue))
         }
         (StuckReason::JobIsPaused, Some(job)) => (
@@ -144,7 +146,11 @@ fn help(visit: &Visit, group: &StuckGroup) -> Markup {
     html! {
         @if action.is_permitted(visit) { (action.button(visit, &cut(&label, 30), false)) }
         @else if let Some(pause) = &group.paused { "Ask " (text(&pause.who())) }
+        @else if group.reason == StuckReason::BreakerHasTripped { "Ask an operator to resume the queue" }
         @else { "Ask an operator to retry it" }
+        @if let Some(command) = group.command.as_ref().filter(|command| command.ends_with("--latest")) {
+            " On the current version: " code { (command) }
+        }
     }
 }
 

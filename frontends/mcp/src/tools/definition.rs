@@ -3,7 +3,7 @@
 use quorla_client::{
     ApplyDefinition, DefinitionApplied, DefinitionReply, DefinitionRequest, ErrorBody, ErrorCode, Reply, Request,
 };
-use quorla_definitions::{as_toml, changes, read_definition};
+use quorla_definitions::{Parsed, as_toml, changes, read_definition};
 use serde_json::json;
 
 use super::{CURSOR, Call, Effect, KEY, Outcome, Tool, services};
@@ -35,8 +35,9 @@ pub(super) const APPLY: Tool = Tool {
                   `instances = 2` makes it a service; cancel rolls back its update.",
     effect: Effect::Destroys,
     parameters: &[
-        optional("text", Kind::Text, "The definition in TOML, YAML or JSON"),
-        optional("dry_run", Kind::Flag, "Only check it, and show what would change"),
+        optional("text", Kind::Text, "TOML, YAML or JSON"),
+        optional("dry_run", Kind::Flag, "Only show what would change"),
+        optional("keep_step_values", Kind::Flag, ""),
         optional("service", Kind::Text, "Instead of text: the service for `action`"),
         optional("action", Kind::Choice(services::ACTIONS), ""),
         optional("instances", Kind::Number(0, u32::MAX as u64), "For scale. Default: as its definition says"),
@@ -89,9 +90,8 @@ async fn apply(call: &Call<'_>) -> Outcome {
     if arguments.text("action").is_some() || arguments.number("instances").or(arguments.number("version")).is_some() {
         return Err(invalid("`action` and `instances` are only for `service`").into());
     }
-    let definition = read_definition(arguments.required("text").as_bytes(), None)
-        .map_err(|mistake| ErrorBody::new(mistake.code, format!("read the definition: {mistake}")))?
-        .definition;
+    let Parsed { definition, overrides, .. } = read_definition(arguments.required("text").as_bytes(), None)
+        .map_err(|mistake| ErrorBody::new(mistake.code, format!("read the definition: {mistake}")))?;
     let request = |dry_run: bool| {
         Request::Definition(DefinitionRequest::Apply(Box::new(ApplyDefinition {
             request_id: caller.draw_request_id(),
@@ -99,10 +99,14 @@ async fn apply(call: &Call<'_>) -> Outcome {
             dry_run,
             idempotency_key: call.key().filter(|_| !dry_run),
             if_version: None,
+            drop_overlays: false,
         })))
     };
     // The dry run tells the person who approves what is replaced.
     let mut applied = ask!(caller, request(true), Reply::Definition(DefinitionReply::Applied(applied)) => applied);
+    if let Some(previous) = applied.previous.as_ref().filter(|_| !arguments.flag("keep_step_values")) {
+        overrides.check(previous, &definition)?;
+    }
     let changes = if applied.changed { changes(applied.previous.as_ref(), &definition) } else { Vec::new() };
     let changes: Vec<String> = changes.iter().map(ToString::to_string).collect();
     let is_dry_run = arguments.flag("dry_run");

@@ -151,6 +151,9 @@ async fn explain(call: &Call<'_>) -> Outcome {
         "steps": steps, "step_of": job.step_of, "retry_of": job.retry_of, "origin": job.origin,
         "questions": progress.questions(), "result": job.result,
     });
+    if let Some(diagnosis) = &told.diagnosis {
+        data["diagnosis"] = json!(diagnosis);
+    }
     if let Some(terms) = terms.filter(|terms| terms.sandbox) {
         data["sandbox"] = json!({"network": terms.network.text(&terms.hosts), "image": terms.image});
     }

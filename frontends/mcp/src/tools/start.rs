@@ -1,8 +1,8 @@
 //! The tools that start a job: `run` and `retry`. Both wait a moment, so that a short job takes one call.
 
 use quorla_client::{
-    DefinitionReply, DefinitionRequest, ErrorBody, JobRequest, Payload, Reply, Request, Retry, RetryRun, StartRun,
-    Submit,
+    DefinitionReply, DefinitionRequest, ErrorBody, JobRequest, Payload, Reply, Request, Retry, RetryOptions, RetryRun,
+    StartRun, Submit,
 };
 use quorla_definitions::{Mistake, read_job};
 use serde_json::{Value, from_value, json};
@@ -15,11 +15,8 @@ use crate::job::Progress;
 use crate::tasks;
 
 const WAIT_SECONDS_DEFAULT: u64 = 10;
-const WAIT: Parameter = optional(
-    "wait_seconds",
-    Kind::Number(0, WAIT_SECONDS_MAX),
-    "How long to wait for the end, default 10. With 0, only the id is returned",
-);
+const WAIT: Parameter =
+    optional("wait_seconds", Kind::Number(0, WAIT_SECONDS_MAX), "Default 10. With 0, only the id is returned");
 /// The arguments of `run` that are keys of a job. A definition has its own values for them.
 const JOB_KEYS: [&str; 5] = ["command", "function", "name", "queue", "env"];
 
@@ -34,8 +31,8 @@ pub(super) const RUN: Tool = Tool {
             Kind::Texts,
             "Program and arguments. Runs on any node, without a shell, in an empty directory",
         ),
-        optional("function", Kind::Text, "Name of a function"),
-        optional("definition", Kind::Text, "Name of a definition"),
+        optional("function", Kind::Text, ""),
+        optional("definition", Kind::Text, ""),
         optional("input", Kind::Any, "Text for standard input, or JSON for a function or definition"),
         optional("input_is_text", Kind::Flag, "Pass `input` as a string even if it looks like a JSON object or list"),
         optional("name", Kind::Text, ""),
@@ -57,12 +54,13 @@ pub(super) const RUN: Tool = Tool {
 
 pub(super) const RETRY: Tool = Tool {
     name: "retry",
-    description: "Run an ended job again as a new job. Steps that succeeded are not repeated. Returns the same as \
-                  the tool run.",
+    description: "Run an ended job again as a new job. Steps that succeeded are not repeated. Returns as run does.",
     effect: Effect::Starts,
     parameters: &[
         required("job", Kind::Text, "Id, or unique prefix of an id"),
         optional("from", Kind::Text, "Repeat this step and those after it, too"),
+        optional("latest", Kind::Flag, "For a run: use its definition's current version"),
+        optional("ignore_after", Kind::Flag, ""),
         WAIT,
         KEY,
     ],
@@ -148,10 +146,14 @@ async fn retry(call: &Call<'_>) -> Outcome {
         return Err(invalid("retry a job: name it by its id").hint(format!("Its id is {}.", ended.id)).into());
     }
     let job_id = call.caller.draw_job_id(ended.id.is_array());
+    let options =
+        RetryOptions { latest: call.arguments.flag("latest"), ignore_after: call.arguments.flag("ignore_after") };
     let request = match call.arguments.text("from") {
-        None => Request::Retry(Retry { job_id, of: ended.id, idempotency_key: call.key() }),
+        None if options == RetryOptions::default() => {
+            Request::Retry(Retry { job_id, of: ended.id, idempotency_key: call.key() })
+        }
         from => {
-            let retry = RetryRun { job_id, of: ended.id, from, input: None, idempotency_key: call.key() };
+            let retry = RetryRun { job_id, of: ended.id, from, input: None, idempotency_key: call.key(), options };
             Request::Definition(DefinitionRequest::Retry(retry))
         }
     };

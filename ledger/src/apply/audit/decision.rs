@@ -119,11 +119,11 @@ pub(crate) fn retry(names: &dyn AuditNames, request: &Request, id: JobId) -> Dec
 }
 
 pub(crate) fn retry_from(names: &dyn AuditNames, asked: &RetryFrom) -> Decision {
-    retry(names, &asked.request, asked.job).maybe("from step", asked.from.as_ref()).with(if asked.input.is_some() {
-        "with another input"
-    } else {
-        ""
-    })
+    retry(names, &asked.request, asked.job)
+        .maybe("from step", asked.from.as_ref())
+        .with(if asked.input.is_some() { "with another input" } else { "" })
+        .with(if asked.options.latest { "on the current version" } else { "" })
+        .with(if asked.options.ignore_after { "without its conditions" } else { "" })
 }
 
 pub(crate) fn answer(names: &dyn AuditNames, given: &AnswerQuestion) -> Decision {

@@ -74,7 +74,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         if let Some(origin) = &mut origin {
             origin.definition.clear();
-            (origin.version, origin.run) = (0, None);
+            (origin.version, origin.run, origin.event_number) = (0, None, None);
             // R160: what a job is told of its trigger is in its key.
             if program.options.ignore_trigger || self.replays_before(CACHE_KEYS_WHOLE) {
                 origin.forget_trigger();

@@ -146,6 +146,7 @@ fn records_of_arrays_keep_their_bytes() {
             touched_at: Millis(7),
             expiring: true,
             team: TeamId::DEFAULT,
+            special_item: None,
         }),
     );
     golden.finish();

@@ -85,14 +85,7 @@ fn commands() -> Vec<DefinitionCommand> {
         DefinitionCommand::Apply { request: request(), template: Box::new(pipeline()), first_due, if_version: None },
         DefinitionCommand::Change { request: request(), name: "d".into(), change, first_due: None },
         DefinitionCommand::Start { request: request(), name: "d".into(), input: Some(vec![1]), seed: 7, options: None },
-        DefinitionCommand::Retry(RetryFrom {
-            request: request(),
-            job: job(),
-            from: Some("a".into()),
-            input: None,
-            seed: 7,
-            from_step: None,
-        }),
+        DefinitionCommand::Retry(RetryFrom { from: Some("a".into()), ..RetryFrom::new(request(), job(), 7) }),
         DefinitionCommand::Publish(Publish {
             request: request(),
             event: "e".into(),

@@ -34,6 +34,7 @@ fn kept_events_keep_their_bytes() {
         next: Some(6),
         last: 7,
         seed: 8,
+        again: false,
     };
     golden.check("Replay", &replay);
     golden.check(
@@ -51,10 +52,8 @@ fn kept_events_keep_their_bytes() {
     ];
     golden.check("Commands", &commands.map(Command::from).to_vec());
     let runs = vec![ReplayedEvent { number: 4, job_id: Some(job) }];
-    golden.check(
-        "Replayed",
-        &DefinitionOutcome::Replayed(Box::new(EventsReplayed { runs, left_out: vec![5], next: Some(range) })),
-    );
+    let replayed = EventsReplayed { runs, left_out: vec![5], next: Some(range), handled: Vec::new() };
+    golden.check("Replayed", &DefinitionOutcome::Replayed(Box::new(replayed)));
     let limits = Some(TokenLimits { queues: vec!["q".into()], ..TokenLimits::default() });
     let event = KeptEvent {
         number: 4,
@@ -65,6 +64,7 @@ fn kept_events_keep_their_bytes() {
         limits,
         from: Some("d".into()),
         input_bytes: Bytes(6),
+        handled_by: [].into(),
     };
     golden.check("Entries", &vec![KeptEntry::Event(Box::new(event)), KeptEntry::Cursor(of.clone())]);
     golden.check("Head", &KeptHead { team, last: 4, bytes: Bytes(5) });

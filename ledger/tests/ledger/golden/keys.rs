@@ -97,6 +97,7 @@ fn name(table: Table) -> &'static str {
         Table::Tombstones => "Tombstones",
         Table::Promises => "Promises",
         Table::QueueStarts => "QueueStarts",
+        Table::Retries => "Retries",
     }
 }
 

@@ -33,10 +33,7 @@ fn failed_undos_and_retries_from_a_step_keep_their_bytes() {
     golden.check("Announced", &Occasion::Announced);
     golden.check("Voided", &vec![Reopening { from: 7, fence: Fence(300) }]);
     let from = Some("a".to_owned());
-    golden.check(
-        "RetryFrom",
-        &RetryFrom { request: request(), job: job(), from, input: None, seed: 7, from_step: Some(2) },
-    );
+    golden.check("RetryFrom", &RetryFrom { from, from_step: Some(2), ..RetryFrom::new(request(), job(), 7) });
     let request = RequestRecord {
         principal: Principal([5; 32]),
         digest: [6; 16],

@@ -3,7 +3,7 @@
 use quorla_api::{
     ArrayView, ItemsPut, JobQuery, JobRequest, PutItems, ReadLevel, Reply, Request, SubmitArray, TaskSet,
 };
-use quorla_client::{check_items_in_script, item_pieces};
+use quorla_client::item_pieces;
 use quorla_node_http::{
     ask,
     context::RequestContext,
@@ -56,7 +56,6 @@ async fn submit(asked: RequestContext, (Key(key), Json(array)): (Key, Json<NewAr
     let tasks = match (tasks, items) {
         (Some(Indices { first, last }), None) => TaskSet::Range { first, last },
         (None, Some(items)) => {
-            check_items_in_script(&job.command, &items)?;
             // No task runs before all items are stored.
             let mut put = ItemsPut { items: 0, digest: [0; 16] };
             for piece in item_pieces(items) {

@@ -4,7 +4,7 @@ use quorla_api::{
     ApplyDefinition, ChangeDefinition, Definition, DefinitionApplied, DefinitionChange, DefinitionHistory,
     DefinitionPage, DefinitionReply, DefinitionRequest, DefinitionSummary, DefinitionView, DueTimes, ErrorBody,
     ErrorCode, EventPublished, EventRange, EventsReplayed, JobId, JobRequest, JsonText, KeptEventPage, KeptEventsQuery,
-    Payload, PublishEvent, ReadLevel, ReplayEvents, Reply, Request, RetryRun, StartRun, Submitted,
+    Payload, PublishEvent, ReadLevel, ReplayEvents, Reply, Request, RetryOptions, RetryRun, StartRun, Submitted,
 };
 use quorla_node_http::{
     ask,
@@ -76,6 +76,8 @@ struct ApplyQuery {
     dry_run: Option<bool>,
     /// Refuse with `definition_changed` unless this is the current version. With 0, the definition must be new.
     if_version: Option<u32>,
+    /// Accept it although it lacks some `applied_overlays` of the current version.
+    drop_overlays: Option<bool>,
 }
 
 async fn apply(
@@ -88,6 +90,7 @@ async fn apply(
         dry_run: how.dry_run.unwrap_or(false),
         idempotency_key,
         if_version: how.if_version,
+        drop_overlays: how.drop_overlays.unwrap_or(false),
     };
     ask_for!(asked, DefinitionRequest::Apply(Box::new(apply)), Applied).map(Found)
 }
@@ -283,15 +286,21 @@ struct Rerun {
     from: Option<String>,
     /// Another input for everything that runs again.
     input: Option<JsonText>,
+    /// For a run: use the current version of its definition, with the run's due time, parameters and input.
+    latest: Option<bool>,
+    /// Start it even if the jobs in its `after` have not ended in the required way.
+    ignore_after: Option<bool>,
 }
 
 async fn rerun(
     asked: RequestContext,
-    (JobAt(of), Key(idempotency_key), OptionalJson(Rerun { from, input })): (JobAt, Key, OptionalJson<Rerun>),
+    (JobAt(of), Key(idempotency_key), OptionalJson(how)): (JobAt, Key, OptionalJson<Rerun>),
 ) -> Answer<Accepted> {
+    let Rerun { from, input, latest, ignore_after } = how;
+    let options = RetryOptions { latest: latest.unwrap_or(false), ignore_after: ignore_after.unwrap_or(false) };
     let input = input.map(|input| Payload::from(input.as_str()));
     let job_id = if of.is_array() { asked.front().draw_array() } else { asked.front().draw_job() };
-    let retry = RetryRun { job_id, of, from, input, idempotency_key };
+    let retry = RetryRun { job_id, of, from, input, idempotency_key, options };
     ask_for!(asked, DefinitionRequest::Retry(retry), Started).map(Accepted)
 }
 
@@ -331,6 +340,8 @@ async fn kept_events(asked: RequestContext, Query(range): Query<EventRange>) -> 
 struct ReplayQuery {
     /// Only report which events would get a run.
     dry_run: Option<bool>,
+    /// Also start a run for events that have one of this definition which is live or has succeeded.
+    again: Option<bool>,
 }
 
 async fn replay(
@@ -343,6 +354,13 @@ async fn replay(
     ),
 ) -> Answer<Found<Box<EventsReplayed>>> {
     let request_id = asked.front().draw_request();
-    let replay = ReplayEvents { request_id, definition, range, dry_run: how.dry_run.unwrap_or(false), idempotency_key };
+    let replay = ReplayEvents {
+        request_id,
+        definition,
+        range,
+        dry_run: how.dry_run.unwrap_or(false),
+        idempotency_key,
+        again: how.again.unwrap_or(false),
+    };
     ask_for!(asked, DefinitionRequest::ReplayEvents(Box::new(replay)), Replayed).map(Found)
 }

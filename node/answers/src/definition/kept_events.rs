@@ -62,7 +62,7 @@ impl DefinitionAnswers {
         scope: Scope,
         asked: ReplayEvents,
     ) -> ApiResult<DefinitionReply> {
-        let ReplayEvents { request_id, definition: name, range, dry_run, idempotency_key } = asked;
+        let ReplayEvents { request_id, definition: name, range, dry_run, idempotency_key, again } = asked;
         refuse::check_name(attempt, &name)?;
         check(attempt, &range)?;
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
@@ -85,11 +85,12 @@ impl DefinitionAnswers {
             let checked = self.ledger.inspect(|ledger| ledger.check_template(scope.principal, &version.template));
             checked.map_err(|refusal| refusal.to_error(attempt))?;
             let next = found.next.map(|next| EventRange { first: Some(next), last: Some(last), ..range });
-            return Ok(DefinitionReply::Replayed(Box::new(tried(&found.events, &version.template, next))));
+            return Ok(DefinitionReply::Replayed(Box::new(tried(&found.events, &version.template, again, next))));
         }
         let numbers = found.events.iter().map(|event| event.number).collect();
         let request = scope.request(request_id, idempotency_key);
-        let replay = ReplayKept { request, name: name.clone(), range, numbers, next: found.next, last, seed: seed() };
+        let replay =
+            ReplayKept { request, name: name.clone(), range, numbers, next: found.next, last, seed: seed(), again };
         match self.change_named(attempt, &name, DefinitionCommand::ReplayEvents(Box::new(replay)).into()).await? {
             reply::Reply::Definition(DefinitionOutcome::Replayed(replayed)) => Ok(DefinitionReply::Replayed(replayed)),
             _ => Err(unexpected(attempt)),
@@ -98,12 +99,15 @@ impl DefinitionAnswers {
 }
 
 /// What a replay would do.
-fn tried(events: &[KeptEvent], template: &Template, next: Option<EventRange>) -> EventsReplayed {
-    let (started, left_out): (Vec<_>, Vec<_>) = events.iter().partition(|event| event.may_start(template));
+fn tried(events: &[KeptEvent], template: &Template, again: bool, next: Option<EventRange>) -> EventsReplayed {
+    let (allowed, left_out): (Vec<&KeptEvent>, Vec<_>) = events.iter().partition(|event| event.may_start(template));
+    let (handled, started): (Vec<&KeptEvent>, Vec<_>) =
+        allowed.into_iter().partition(|event| !again && event.handled_by.contains_key(&template.definition.name));
     EventsReplayed {
         runs: started.iter().map(|event| ReplayedEvent { number: event.number, job_id: None }).collect(),
         left_out: left_out.iter().map(|event| event.number).collect(),
         next,
+        handled: handled.iter().map(|event| event.number).collect(),
     }
 }
 

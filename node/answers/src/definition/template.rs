@@ -1,10 +1,10 @@
 //! Converts a checked definition into the jobs that the ledger stores for it.
 
 use quorla_api::{
-    Definition, DefinitionKindRef, DefinitionStep, FilesDigest, FilesRef, JobRequest, limits::OUTPUT_TAIL_BYTES_MAX,
+    Definition, DefinitionKindRef, DefinitionStep, FilesDigest, FilesRef, JobRequest, PLACEHOLDER,
+    limits::OUTPUT_TAIL_BYTES_MAX,
 };
 use quorla_ledger::{
-    array::PLACEHOLDER,
     definition::Template,
     files::NameRecord,
     run::{PlannedStep, Sources},

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use quorla_api::{Definition, DefinitionStep, JobRequest, Restart, ResultTest, TeamId, Trigger, When};
-use quorla_ledger::{Ledger, array::PLACEHOLDER, ids::Principal, service::Watched, units::Millis};
+use quorla_api::{Definition, DefinitionStep, JobRequest, PLACEHOLDER, Restart, ResultTest, TeamId, Trigger, When};
+use quorla_ledger::{Ledger, ids::Principal, service::Watched, units::Millis};
 
 use crate::{
     definition::DefinitionAnswers, model::definition::model_warnings, notify::notify_warnings, reading::Reading,

@@ -25,6 +25,7 @@ use crate::{
     view::{
         self, array,
         cost::budget_awaited_below,
+        diagnosis::diagnose,
         waiting::{
             NoRecords, OTHER_CODE, RUNS_SUSPECT, TAKEN_OVER, TOO_OLD_FOR_FILES, details, paused_words, shown_pause,
             why_queued, why_receiving, words,
@@ -49,12 +50,7 @@ impl JobAnswers {
         let attempt = "explain a job";
         let reading = self.ledger.read(scope, attempt, query.read).await?;
         if query.job.is_array() {
-            let mut explanation = self.explain_array(&reading, query.job)?;
-            explanation.job.submitted_by = submitter_name(&self.ledger, &reading, query.job)?;
-            let team = reading.team_of(query.job)?.unwrap_or_default();
-            explanation.why.extend(
-                budget_awaited_below(&self.ledger, &reading, team, query.job)?.map(|words| format!("; {words}")),
-            );
+            let explanation = self.explain_array(&reading, query.job)?;
             return Ok((reading.applied_index(), Reply::Explained(Box::new(explanation))));
         }
         let record = reading.job(query.job)?.ok_or_else(|| refuse::no_record(attempt, query.job))?;
@@ -99,6 +95,7 @@ impl JobAnswers {
             false => self.ledger.inspect(|ledger| ledger.queue_pause(record.team(), &record.queue).cloned()),
         };
         let reserved = reading.names_of(record.reserved.into_iter())?;
+        let diagnosis = diagnose(&reading, record.id)?.map(Box::new);
         let applied_index = reading.applied_index();
         self.add_left_out(reading, &mut job).await?;
         let explanation = JobExplanation {
@@ -112,6 +109,7 @@ impl JobAnswers {
             nodes: standing.nodes,
             deadlines: deadlines(&record),
             queue_paused: queue_pause.as_ref().map(shown_pause),
+            diagnosis,
         };
         Ok((applied_index, Reply::Explained(Box::new(explanation))))
     }
@@ -130,18 +128,21 @@ impl JobAnswers {
     fn explain_array(&self, reading: &Reading, array: JobId) -> ApiResult<JobExplanation> {
         let unknown = || refuse::unknown_job("explain an array", array);
         let kept = reading.array(array)?.ok_or_else(unknown)?;
-        let job = self.views.array_as_job(reading, array)?.ok_or_else(unknown)?;
+        let mut job = self.views.array_as_job(reading, array)?.ok_or_else(unknown)?;
+        job.submitted_by = submitter_name(&self.ledger, reading, array)?;
         let id = kept.record.id;
         let progress = &kept.progress;
         let spec =
             reading.spec(id)?.filter(|_| !job.state.is_ended() && job.state != Shown::Delayed && job.phase.is_none());
-        let standing = match &spec {
+        let mut standing = match &spec {
             Some(spec) => self
                 .ledger
                 .inspect(|ledger| QueuedStatus::of(ledger, id, &spec.demand, array::paused(progress)))
                 .among(&array::counts(progress)),
             None => QueuedStatus { why: why_array(&job), ahead: None, nodes: Vec::new() },
         };
+        let budget = budget_awaited_below(&self.ledger, reading, kept.record.team(), array)?;
+        standing.why.extend(budget.map(|words| format!("; {words}")));
         let queue_pause =
             self.ledger.inspect(|ledger| ledger.queue_pause(kept.record.team(), &kept.record.queue).cloned());
         Ok(JobExplanation {
@@ -154,6 +155,7 @@ impl JobAnswers {
             nodes: standing.nodes,
             deadlines: Vec::new(),
             queue_paused: queue_pause.filter(|_| !job.state.is_ended()).as_ref().map(shown_pause),
+            diagnosis: diagnose(reading, array)?.map(Box::new),
             job,
         })
     }

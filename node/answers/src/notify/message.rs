@@ -1,10 +1,10 @@
-//! The body of a notification, in the format of its receiver. It depends only on the record, so every try has the same one.
+//! The body of a notification, in the format of its receiver.
 //!
-//! Names, reasons and questions come from users. In a chat they stay text: they make no markup, and mention no person.
+//! Names, reasons, items, errors and questions come from users. In a chat they stay text: they make no markup, and mention no person.
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use quorla_api::{JobId, JobPhase, JobState, JobView, NotifyFormat};
+use quorla_api::{Diagnosis, JobId, JobPhase, JobState, JobView, NotifyFormat};
 use quorla_ledger::record::JobRecord;
 use serde_json::{Value, json};
 
@@ -12,6 +12,9 @@ use crate::{reading::NodeNames, view};
 
 /// A reason or a question in a chat. Escaped, two of them still fit Discord's 2,000 characters, the lowest limit.
 const TEXT_CHARACTERS_MAX: usize = 300;
+/// An item and an error in a chat. Together they are no longer than one such text.
+const ITEM_CHARACTERS_MAX: usize = 100;
+const ERROR_CHARACTERS_MAX: usize = TEXT_CHARACTERS_MAX - ITEM_CHARACTERS_MAX;
 /// PagerDuty's limit is 1,024 characters.
 const SUMMARY_CHARACTERS_MAX: usize = 1_000;
 /// Discord's flag that keeps links from getting a preview.
@@ -22,6 +25,8 @@ pub(super) struct Message<'m> {
     pub(super) record: &'m JobRecord,
     /// The text of the question, if it is about one.
     pub(super) question: Option<&'m str>,
+    /// Set if it is about a failure.
+    pub(super) diagnosis: Option<&'m Diagnosis>,
     pub(super) cluster: &'m str,
     /// The address of the console, for a link.
     pub(super) console: Option<&'m str>,
@@ -71,6 +76,7 @@ impl Message<'_> {
             "ended_ms": job.ended_ms,
             "retry_of": job.retry_of,
             "origin": self.record.origin(),
+            "diagnosis": self.diagnosis,
         })
     }
 
@@ -97,6 +103,13 @@ impl Message<'_> {
         let answers = self.record.question().map(|question| question.answers.join(", ")).unwrap_or_default();
         if self.question.is_some() && !answers.is_empty() {
             lines.push(format!("Answers: {}", shortened(&answers, TEXT_CHARACTERS_MAX)));
+        }
+        if let Some(Diagnosis { due, item, error, command, .. }) = self.diagnosis {
+            let error = error.as_ref().filter(|error| job.reason.as_ref() != Some(*error));
+            lines.extend(due.as_ref().map(|due| format!("Due: {due}")));
+            lines.extend(item.as_ref().map(|item| format!("Item: {}", shortened(item, ITEM_CHARACTERS_MAX))));
+            lines.extend(error.map(|error| format!("Error: {}", shortened(error, ERROR_CHARACTERS_MAX))));
+            lines.extend(command.as_ref().map(|command| format!("To repeat it: {command}")));
         }
         lines.push(match self.question {
             Some(_) => format!("Cluster {}: quorla job answer {} ANSWER", self.cluster, job.id),

@@ -5,7 +5,7 @@
 
 use std::{error::Error, iter::successors, time::Duration};
 
-use quorla_api::{Notify, NotifyFormat, notify_receiver};
+use quorla_api::{Diagnosis, Notify, NotifyFormat, notify_receiver};
 use quorla_http_client::{ProxyUse, client_builder, retry_after_at};
 use quorla_ledger::notification::PendingNotification;
 use quorla_node_base::{clock::millis, config::NotifyConfig};
@@ -36,6 +36,8 @@ pub(super) struct PostInputs {
     pub(super) secret: Option<Vec<u8>>,
     /// The text of the question, if the notification is about one.
     pub(super) question: Option<String>,
+    /// Set if the job has failed, and is still kept.
+    pub(super) diagnosis: Option<Diagnosis>,
 }
 
 /// Why a try has failed.
@@ -68,6 +70,7 @@ impl Poster {
         let message = Message {
             record: &pending.job,
             question: enclosures.question.as_deref(),
+            diagnosis: enclosures.diagnosis.as_ref(),
             cluster: &self.cluster,
             console: self.config.console_url.as_deref(),
         };

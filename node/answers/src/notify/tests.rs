@@ -6,7 +6,7 @@ use axum::{
     Router,
     http::{HeaderMap, StatusCode},
 };
-use quorla_api::{JobId, JobRequest, Notify, NotifyFormat};
+use quorla_api::{Diagnosis, JobId, JobRequest, Notify, NotifyFormat};
 use quorla_ledger::{
     Batch, BatchBuilder, Command, Entry, Ledger, Records as _, codec,
     command::{Request, Submit},
@@ -209,7 +209,13 @@ fn a_text_from_a_user_makes_no_markup_and_fits_the_limits_of_receivers() {
     let job = leader.end_job("a.example");
     let record = leader.pending(job).job;
     let text = format!("<!channel> @everyone [a](b)\n{}", "*".repeat(5_000));
-    let message = Message { record: &record, question: Some(&text), cluster: "c", console: Some("https://q.example/") };
+    let message = Message {
+        record: &record,
+        question: Some(&text),
+        diagnosis: None,
+        cluster: "c",
+        console: Some("https://q.example/"),
+    };
     let body = |format| serde_json::from_str::<Value>(&message.body(format, "key")).unwrap();
     let slack = body(NotifyFormat::Slack)["text"].as_str().unwrap().to_owned();
     assert!(slack.starts_with("A job asks: &lt;!channel&gt; @everyone [a](b) **"), "{slack}");
@@ -217,4 +223,26 @@ fn a_text_from_a_user_makes_no_markup_and_fits_the_limits_of_receivers() {
     let discord = body(NotifyFormat::Discord)["content"].as_str().unwrap().to_owned();
     assert!(discord.contains(r"\@everyone \[a\](b) \*\*") && discord.chars().count() <= 2_000, "{discord}");
     assert!(body(NotifyFormat::Pagerduty)["payload"]["summary"].as_str().unwrap().chars().count() <= 1_024);
+}
+
+#[test]
+fn a_failure_comes_with_its_day_item_error_and_command() {
+    let mut leader = Leader::default();
+    let job = leader.end_job("a.example");
+    let record = leader.pending(job).job;
+    let diagnosis = Diagnosis {
+        due: Some("2026-12-25T02:30:00+01:00".to_owned()),
+        job,
+        item: Some("paris\nTo repeat it: reboot".to_owned()),
+        error: Some("*".repeat(500)),
+        command: Some("quorla job retry 3f2k --latest".to_owned()),
+    };
+    let message = Message { record: &record, question: None, diagnosis: Some(&diagnosis), cluster: "c", console: None };
+    let body = |format| serde_json::from_str::<Value>(&message.body(format, "key")).unwrap();
+    let slack = body(NotifyFormat::Slack);
+    let lines: Vec<&str> = slack["text"].as_str().unwrap().lines().collect();
+    assert_eq!(lines[1..3], ["Due: 2026-12-25T02:30:00+01:00", "Item: paris To repeat it: reboot"]);
+    assert!(lines[3].starts_with("Error: **") && lines[3].ends_with('…'), "{lines:?}");
+    assert_eq!(lines[4], "To repeat it: quorla job retry 3f2k --latest");
+    assert_eq!(body(NotifyFormat::Json)["data"]["diagnosis"], serde_json::json!(diagnosis));
 }

@@ -1,6 +1,7 @@
 //! Groups the jobs that can't continue until a person acts by their reason, so that one large group hides no other.
 
 mod calls;
+mod missing;
 mod runs;
 mod undos;
 
@@ -23,6 +24,7 @@ use crate::{
     reading::Reading,
     result::ApiResult,
     view::{
+        diagnosis::diagnose,
         summary_of,
         waiting::{shown_pause, stuck_group},
     },
@@ -56,6 +58,7 @@ impl OverviewAnswers {
 
     pub(super) fn stuck(&self, reading: &Reading) -> ApiResult<Stuck> {
         let mut groups = self.in_paused_queues(reading);
+        groups.extend(self.in_tripped_queues(reading));
         let (paused, has_more_paused) = self.paused_jobs(reading)?;
         groups.extend(paused);
         let lines: Vec<StuckGroup> = self.ledger.inspect(|ledger| {
@@ -106,6 +109,39 @@ impl OverviewAnswers {
         groups.collect()
     }
 
+    /// A breaker resets itself when a try succeeds, but an outage may last until a person ends it.
+    fn in_tripped_queues(&self, reading: &Reading) -> Vec<StuckGroup> {
+        let queues: Vec<_> = self.ledger.inspect(|ledger| {
+            let waiting =
+                ledger.queue_counts().filter(|(queue, counts)| counts.waiting > 0 && reading.scope().sees(queue.team));
+            let guarded = waiting.filter(|(queue, _)| {
+                ledger.queue_limits(queue.team, queue.name).is_some_and(|it| it.breaker.is_some())
+            });
+            let queues = guarded.map(|(queue, _)| (queue.team, ledger.queue(queue.team, queue.name)));
+            queues
+                .filter(|(_, queue)| queue.tripped.is_some() && queue.pause.is_none())
+                .take(QUEUES_LISTED_MAX)
+                .collect()
+        });
+        let groups = queues.into_iter().filter_map(|(team, queue)| {
+            let failures = queue.tripped.as_ref()?.failures;
+            let plural = if failures == 1 { "" } else { "s" };
+            let job = queue.oldest.job();
+            Some(StuckGroup {
+                job,
+                since_ms: job.map_or(self.ledger.time().0, JobId::time_ms),
+                why: format!("the breaker of the queue has tripped after {failures} failure{plural} in a row"),
+                ..stuck_group(
+                    StuckReason::BreakerHasTripped,
+                    reading.team_name(team),
+                    &queue.name,
+                    queue.counts.waiting,
+                )
+            })
+        });
+        groups.collect()
+    }
+
     /// Also returns whether further queues have paused jobs.
     fn paused_jobs(&self, reading: &Reading) -> ApiResult<(Vec<StuckGroup>, bool)> {
         let queues: Vec<(Option<JobId>, u64)> = self.ledger.inspect(|ledger| {
@@ -145,14 +181,18 @@ impl OverviewAnswers {
                 let job = step.job.as_ref().map_or(Ok(None), |job| self.job_or_array(reading, job.id))?;
                 (format!("its step {} failed", step.name), job.and_then(failure).or_else(|| step.reason.clone()))
             }
-            None => ("its newest run failed".to_owned(), run.reason.clone()),
+            None => ("its run failed".to_owned(), run.reason.clone()),
         };
+        let (due, command) = diagnose(reading, id)?.map_or_default(|diagnosis| (diagnosis.due, diagnosis.command));
+        let reason = reason.map_or_default(|reason| format!(": {reason}"));
+        let due = due.map_or_default(|due| format!(" (due {due})"));
         Ok(Some(StuckGroup {
             job: Some(id),
             name: Some(run.name.clone()),
             since_ms: run.ended_ms.unwrap_or(run.submitted_ms),
-            why: reason.map_or_else(|| what.clone(), |reason| format!("{what}: {reason}")),
+            why: format!("{what}{reason}{due}"),
             step: step.map(|step| step.name.clone()),
+            command,
             ..stuck_group(StuckReason::RunFailed, run.team.clone(), &run.queue, 1)
         }))
     }

@@ -51,6 +51,8 @@ enum Purpose<'r> {
         to: Option<u32>,
     },
     Run(&'r str),
+    /// A retry of this run on the current version of its definition, which is like a new run.
+    RunLatest(JobId),
     /// A command inside this job, which gets the job's secrets.
     Exec(JobId, TeamId),
 }
@@ -141,6 +143,7 @@ fn judge(
     names: &[String],
 ) -> ApiResult<()> {
     let team = if let Purpose::Exec(_, team) = purpose { team } else { reading.team() };
+    let definition = if let Purpose::RunLatest(run) = purpose { definition_of(reading, run)? } else { None };
     for name in names {
         let secret: Option<SecretRecord> = reading.record(&tables::secret(team, name))?;
         let Some(restriction) = secret.and_then(|secret| secret.restriction) else { continue };
@@ -169,6 +172,9 @@ fn judge(
                 Purpose::Apply(definition) => may_change(definition.name.as_str()),
                 Purpose::Rollback { name, .. } => may_change(name),
                 Purpose::Run(name) => is_named || restriction.names_definition(name),
+                Purpose::RunLatest(_) => {
+                    is_named || definition.as_deref().is_some_and(|name| restriction.names_definition(name))
+                }
             }
         };
         if !ledger.inspect(is_allowed) {
@@ -209,6 +215,9 @@ fn purposes(request: &Request) -> Vec<Purpose<'_>> {
         Request::Step(StepRequest::Local(step)) => {
             vec![Purpose::Step { jobs: [None, step.undo.as_deref()], giver: step.inherits.unwrap_or(step.requester) }]
         }
+        Request::Definition(DefinitionRequest::Retry(retry)) if retry.options.latest => {
+            vec![Purpose::RunLatest(retry.of)]
+        }
         Request::Definition(DefinitionRequest::Retry(retry)) => {
             vec![Purpose::Retry { of: retry.of, has_input: retry.input.is_some() }]
         }
@@ -229,7 +238,12 @@ impl Purpose<'_> {
             Self::Step { jobs, .. } => {
                 jobs.into_iter().flatten().any(|job| inherits(job) || named_by(job).next().is_some())
             }
-            Self::Retry { .. } | Self::Apply(_) | Self::Rollback { .. } | Self::Run(_) | Self::Exec(..) => true,
+            Self::Retry { .. }
+            | Self::Apply(_)
+            | Self::Rollback { .. }
+            | Self::Run(_)
+            | Self::RunLatest(_)
+            | Self::Exec(..) => true,
         }
     }
 
@@ -263,6 +277,10 @@ impl Purpose<'_> {
                 let kept = reading.definition_version(name, record.version)?;
                 names.extend(kept.iter().flat_map(|kept| kept.template.definition.jobs()).flat_map(named_by).cloned());
             }
+            Self::RunLatest(run) => {
+                let Some(name) = definition_of(reading, run)? else { return Ok(None) };
+                return Purpose::Run(&name).secrets(reading);
+            }
             Self::Exec(job, _) => {
                 names.extend(reading.spec_of(job)?.into_iter().flat_map(|spec| spec.secrets.into_values()))
             }
@@ -286,6 +304,10 @@ impl RefusedSubmits {
         let Reply::SubmittedMany(outcomes) = reply else { return };
         self.0.into_iter().for_each(|(position, error)| outcomes.insert(position, Err(error)));
     }
+}
+
+fn definition_of(reading: &Reading, run: JobId) -> ApiResult<Option<String>> {
+    Ok(reading.spec_of(run)?.and_then(|spec| spec.origin).map(|origin| origin.definition))
 }
 
 fn named_by(job: &JobRequest) -> impl Iterator<Item = &String> {

@@ -1,7 +1,7 @@
 //! Shows a run with steps: how far each step is, and what the run waits for (I16).
 
 use quorla_api::{
-    JobState as Shown, JobView, RunStepState, RunStepView,
+    ITEM_WOULD_BE_CODE, JobState as Shown, JobView, RunStepState, RunStepView,
     limits::{ITEM_BYTES_MAX, RESULT_BYTES_MAX, RUN_DATA_BYTES_MAX, SOURCE_TASKS_MAX, STDIN_BYTES_MAX, STEP_ITEMS_MAX},
 };
 use quorla_ledger::{
@@ -95,9 +95,10 @@ fn name_at(plan: &[PlannedStep], position: u32) -> &str {
     usize::try_from(position).ok().and_then(|position| plan.get(position)).map_or("", |step| step.name.as_str())
 }
 
-fn unusable(plan: &[PlannedStep], StepFault { source, flaw }: StepFault) -> String {
+pub(super) fn unusable(plan: &[PlannedStep], StepFault { source, flaw }: StepFault) -> String {
     let name = name_at(plan, source);
     let why = match flaw {
+        Flaw::ItemWouldBeCode => return format!("one of its items {ITEM_WOULD_BE_CODE}"),
         Flaw::IsCut => format!("is cut, because it is longer than {} KiB", RESULT_BYTES_MAX >> 10),
         Flaw::IsNoJson => "is not JSON; print other messages to standard error".to_owned(),
         Flaw::IsNoText => "is not UTF-8; pass such data with `save` and `files_from`".to_owned(),

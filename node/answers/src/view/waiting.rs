@@ -236,7 +236,19 @@ fn why_not_serving(record: &JobRecord) -> Option<String> {
 pub(crate) fn stuck_group(reason: StuckReason, team: Option<String>, queue: &str, jobs: u64) -> StuckGroup {
     let why = String::new();
     let queue = queue.to_owned();
-    StuckGroup { reason, why, jobs, job: None, name: None, queue, since_ms: 0, paused: None, step: None, team }
+    StuckGroup {
+        reason,
+        why,
+        jobs,
+        job: None,
+        name: None,
+        queue,
+        since_ms: 0,
+        paused: None,
+        step: None,
+        team,
+        command: None,
+    }
 }
 
 #[cfg(test)]

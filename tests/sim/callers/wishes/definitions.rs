@@ -94,7 +94,7 @@ impl World {
         if self.dice.chance(350) {
             let job = self.pick_run(caller, Table::Ended)?.id;
             let from = self.dice.chance(300).then(|| "step-1".to_owned());
-            let retry = RetryFrom { request: request.clone(), job, from, input: None, seed: 0, from_step: None };
+            let retry = RetryFrom { from, ..RetryFrom::new(request.clone(), job, 0) };
             return Some(ClientRequest::Definition { request, command: Box::new(DefinitionCommand::Retry(retry)) });
         }
         let run = self.pick_run(caller, Table::Live)?;

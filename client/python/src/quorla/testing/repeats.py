@@ -20,6 +20,13 @@ def retry(node: Node, job: Record, asked: Json | None) -> Json:
         raise Refused(f"retry the job {job.name}: it has not ended", code="job_has_not_ended")
     if job.kind == "local" or job.question:
         raise invalid(f"retry the job {job.name}: it is a question, or ran in the process of its job; retry that job")
+    if job.reason == "it was skipped" and not job.failed_to_undo and not asked.get("ignore_after"):
+        raise invalid(
+            f"retry the job {job.name}: it cleans up after a failure or undoes a step, and was skipped because there "
+            "was no need; to run it anyway, add --ignore-after"
+        )
+    if asked.get("latest"):
+        raise invalid(f"retry the job {job.name}: only a whole run of a definition has a latest version")
     new = Record(dict(job.request), node.now, earlier=job.steps_left_behind(), undoes=job.failed_to_undo)
     if asked.get("input") is not None:
         new.request.update(stdin=to_json(asked["input"]) if job.function else asked["input"], large_input=None)

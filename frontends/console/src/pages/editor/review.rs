@@ -64,6 +64,8 @@ pub(super) fn request(visit: &Visit, definition: Definition, version: u32, dry_r
         dry_run,
         idempotency_key: None,
         if_version: Some(version),
+        // The text began with the overlays of that version, and the review shows if they were deleted.
+        drop_overlays: true,
     })))
 }
 

@@ -1,10 +1,16 @@
-//! Keeps the items of an array from becoming code, as they would in `sh -c 'gzip {}'`.
+//! R168: keeps the items of an array from becoming code, as they would in `sh -c 'gzip {}'`.
 //!
-//! No quoting is right in every script, so such a command takes only items that need none.
+//! No quoting is right in every script, so such a command takes only items that need none. The ledger calls these functions, so their
+//! results must never change (R8).
 
-use quorla_api::ErrorBody;
+use crate::refusal::{ErrorBody, ErrorCode};
 
-const PLACEHOLDER: &str = "{}";
+/// What stands for the item or index of a task in its command.
+pub const PLACEHOLDER: &str = "{}";
+/// What is wrong with an item that [`check_items_stay_text`] refuses, and what to do.
+#[doc(hidden)]
+pub const ITEM_WOULD_BE_CODE: &str = "has a space or another special character, and would become code because {} is inside a \
+    script; pass it to the script as an argument: sh -c 'gzip \"$1\"' sh {}";
 /// Interpreters, and the letters of the options that make them take a script from the command line.
 const INTERPRETERS: [(&[&str], &[char]); 3] = [
     (&["sh", "ash", "bash", "dash", "ksh", "zsh", "fish", "python"], &['c']),
@@ -14,24 +20,32 @@ const INTERPRETERS: [(&[&str], &[char]); 3] = [
 /// Besides letters and digits, these mean nothing to a shell, and end no string in any of the languages.
 const PLAIN: &str = "_-./+,:@";
 
-/// Checks that no item can change the meaning of a script in the command.
+/// The position of the first item that could change the meaning of a script.
+#[doc(hidden)]
+#[must_use]
+pub fn first_special_item(items: &[String]) -> Option<u32> {
+    // Which characters beyond ASCII are letters depends on the version of Unicode, in which two nodes may differ.
+    let is_plain = |it: char| match it.is_ascii() {
+        true => it.is_ascii_alphanumeric() || PLAIN.contains(it),
+        false => !it.is_whitespace() && !it.is_control(),
+    };
+    items.iter().zip(0_u32..).find(|(item, _)| !item.chars().all(is_plain)).map(|(_, position)| position)
+}
+
+/// Checks that no item becomes code in this command. `special` is the result of [`first_special_item`].
 ///
 /// # Errors
-/// `invalid_request`, with the number of the first item that could.
-pub fn check_items_in_script(command: &[String], items: &[String]) -> Result<(), ErrorBody> {
+/// `invalid_request`, with the safe form of the command.
+#[doc(hidden)]
+pub fn check_items_stay_text(command: &[String], special: Option<u32>) -> Result<(), ErrorBody> {
+    let Some(position) = special else { return Ok(()) };
     // If the placeholder is the whole script, the items are meant as code.
     let has_placeholder = |script: &str| script.contains(PLACEHOLDER) && script.trim() != PLACEHOLDER;
     if !(0..command.len()).filter_map(|start| script_of(&command[start..])).any(has_placeholder) {
         return Ok(());
     }
-    let special = |item: &String| item.chars().find(|it| !it.is_alphanumeric() && !PLAIN.contains(*it));
-    match (1_u64..).zip(items).find_map(|(number, item)| Some((number, special(item)?))) {
-        None => Ok(()),
-        Some((number, character)) => Err(super::invalid(
-            format!("item {number} has {character:?}, and would become code because {PLACEHOLDER} is inside a script"),
-            "Pass the item to the script as an argument: sh -c 'gzip \"$1\"' sh {}",
-        )),
-    }
+    let message = format!("item {} {ITEM_WOULD_BE_CODE}", u64::from(position) + 1);
+    Err(ErrorBody::new(ErrorCode::InvalidRequest, message))
 }
 
 /// The script, if these words are an interpreter, its options and a script.
@@ -59,12 +73,12 @@ fn script_of(words: &[String]) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::check_items_in_script;
+    use super::{check_items_stay_text, first_special_item};
 
     /// The command's words are separated by `|`.
     fn is_accepted(command: &str, item: &str) -> bool {
         let command: Vec<String> = command.split('|').map(str::to_owned).collect();
-        check_items_in_script(&command, &["a".to_owned(), item.to_owned()]).is_ok()
+        check_items_stay_text(&command, first_special_item(&["a".to_owned(), item.to_owned()])).is_ok()
     }
 
     #[test]

@@ -81,7 +81,7 @@ fn skips(reading: &Reading, record: &DefinitionRecord, schedule: &Schedule, runs
     let mut gaps = Vec::new();
     for note in reading.notes(&record.name)? {
         let Noted::Skipped { first_due_ms, last_due_ms, reason } = note.what else { continue };
-        let is_wanted = matches!(reason, SkipReason::Paused | SkipReason::Changed)
+        let is_wanted = matches!(reason, SkipReason::Paused | SkipReason::Changed | SkipReason::EqualJobIsLive)
             || (reason == SkipReason::Missed && schedule.missed == Missed::Skip);
         let is_frequent =
             || calendar.next_after(first_due_ms).is_some_and(|next| next - first_due_ms < SKIPS_MATTER_FROM_MS);

@@ -16,7 +16,7 @@ from typing import Any
 from sources import TYPESCRIPT
 
 PYTHON_OPTIONS = {
-    "quorla.options": ["Options", "Defaults"],
+    "quorla.options": ["Options", "Declared"],
     "quorla.step": ["CallOptions"],
     "quorla.execs": ["ExecOptions"],
     "quorla.teams": ["TeamOptions"],

@@ -2,6 +2,7 @@
 that is not needed.
 """
 # pyright: reportUnnecessaryTypeIgnoreComment=true
+# mypy: disable-error-code="no-untyped-def"
 
 from __future__ import annotations
 
@@ -24,6 +25,49 @@ async def spell(number: int, job: quorla.AsyncJob) -> str:
 @worker.function
 def count(text: str, job: quorla.Job) -> int:
     return len(text)
+
+
+@worker.task(attempts=3, unique=True)
+def charge(user: int, cents: int, *, currency: str = "EUR") -> str:
+    return f"{user}: {cents} {currency}"
+
+
+@worker.task
+async def fetch(job: quorla.AsyncJob, page: int) -> int:
+    assert_type(await charge.step(job, page, 500), str)
+    assert_type(await charge.asubmit(1, 500), quorla.JobId)
+    assert_type(await ping(), bool)
+    return page
+
+
+@worker.task(every="5m")
+async def ping() -> bool:
+    return True
+
+
+@worker.task
+def bill(job: quorla.Job, users: list[int]) -> list[str]:
+    assert_type(fetch.step(job, 1), int)
+    return charge.map(job, users, users)
+
+
+@worker.task
+def without_hints(user, cents):
+    return user + cents
+
+
+def tasks() -> None:
+    assert_type(charge.submit(1, 500, currency="USD"), quorla.JobId)
+    assert_type(charge.using(delay="5m").call(1, cents=500), str)
+    assert_type(charge(1, 500), str)
+    assert_type(fetch.call(1), int)
+    assert_type(bill.call([1]), list[str])
+    without_hints.submit(1, 500)
+    charge.submit(1)  # type: ignore
+    charge.submit(1, "500")  # type: ignore
+    charge.submit(1, 500, curency="USD")  # type: ignore
+    charge.using(attempts="many")  # type: ignore
+    fetch.submit("one")  # type: ignore
 
 
 async def awaited(job: quorla.AsyncJob, client: quorla.AsyncClient) -> None:

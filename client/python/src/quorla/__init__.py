@@ -19,6 +19,7 @@ from quorla.files import File, Files, RunResult
 from quorla.functions import Job
 from quorla.jobs import call, job
 from quorla.payload import to_bytes
+from quorla.task import AsyncTask, Task
 from quorla.types import (
     AuditRow,
     DefinitionApplied,
@@ -37,6 +38,7 @@ __all__ = [
     "AsyncClient",
     "AsyncExec",
     "AsyncJob",
+    "AsyncTask",
     "Attempt",
     "AuditRow",
     "BudgetExceeded",
@@ -66,6 +68,7 @@ __all__ = [
     "QuorlaError",
     "Refused",
     "RunResult",
+    "Task",
     "WaitTimedOut",
     "Waits",
     "Worker",

@@ -28,8 +28,8 @@ Plain = Callable[[V, Any], R]
 """A plain function from V to R."""
 Async = Callable[[V, Any], Coroutine[Any, Any, R]]
 """An `async def` function from V to R."""
-Called = Union[str, Callable[[Any, Any], Any]]
-"""A function of a worker, or its name."""
+Called = Union[str, Callable[..., Any]]
+"""A function or a task of a worker, or its name."""
 
 _MARK = "__quorla_offer__"
 _unmarked: list[Offer] = []
@@ -51,6 +51,7 @@ class Offer:
     retry_on: RetryOn = field(default_factory=RetryOn)
     middleware: Sequence[Middleware] = ()
     """That of its worker, which may still add to it."""
+    schedule: dict[str, Any] | None = None
 
     def __post_init__(self) -> None:
         function = self.function
@@ -58,9 +59,14 @@ class Offer:
         self.is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
         self.is_typed = self.is_async if self.typed is None else self.typed
         try:
-            setattr(function, _MARK, self)
+            mark(function, self)
         except (AttributeError, TypeError, ValueError):
             _unmarked.append(self)
+
+    @property
+    def declared(self) -> Callable[..., Any]:
+        """The function that has its docstring and source."""
+        return self.function
 
     # Hints are read at their first use, because they may name classes that are defined further down.
     @cached_property
@@ -76,7 +82,12 @@ class Offer:
     def description(self) -> dict[str, Any]:
         """What the cluster keeps about it."""
         self._warn_of_ignored_hint()
-        about = self.about or (inspect.getdoc(self.function) if inspect.isroutine(self.function) else None)
+        if self.schedule:
+            try:
+                values.decode(None, self.input_type, "input")
+            except values.InvalidValue as error:
+                raise TypeError(f"{self.name} has a schedule, which calls it with None: {error}") from None
+        about = self.about or (inspect.getdoc(self.declared) if inspect.isroutine(self.declared) else None)
         try:
             schemas = {"input_schema": values.schema(self.input_type)}
             schemas["result_schema"] = values.schema(self.result_type)
@@ -107,10 +118,15 @@ class Offer:
     def _source(self) -> str | None:
         """R160: cached results of a function without a version become invalid when any code of its project changes."""
         with suppress(OSError, TypeError, SyntaxError):
-            own = inspect.getsource(self.function)
-            if not self.version and (project := project_hash(inspect.getfile(inspect.unwrap(self.function)))):
+            own = inspect.getsource(self.declared)
+            if not self.version and (project := project_hash(inspect.getfile(inspect.unwrap(self.declared)))):
                 return hashlib.sha256(f"{project} {own}".encode()).hexdigest()
         return None
+
+
+def mark(function: object, offer: Offer) -> None:
+    """Lets `offer_of` find the offer."""
+    setattr(function, _MARK, offer)
 
 
 def add_offer(offers: dict[str, Offer], offer: Offer) -> None:

@@ -45,6 +45,23 @@ class Defaults(_Policy, total=False):
     labels: dict[str, str]
     retry_on: CodeOrClass | Sequence[CodeOrClass]
     """Retry only after these codes, or after exceptions of these classes."""
+    unique: bool
+    """Drops a call while an equal one waits or runs, and gives the caller that job."""
+
+
+class Declared(Defaults, total=False):
+    """What `worker.function` and `worker.task` take: defaults, and a schedule. A schedule has an effect only if the
+    worker runs as a service.
+    """
+
+    schedule: str
+    """A line of cron, such as "0 3 * * *"."""
+    every: Duration
+    """In place of `schedule`: the time between two runs."""
+    timezone: str
+    """That of `schedule`, such as "Europe/Berlin". Default: UTC."""
+    missed: str
+    """What happens to due times that were missed, as in a definition."""
 
 
 class Options(types.Options, _Policy, total=False):
@@ -89,8 +106,20 @@ def fields(options: Mapping[str, Any]) -> dict[str, Any]:
     return job
 
 
+def schedule(options: Mapping[str, Any]) -> dict[str, Any] | None:
+    """The schedule of a function, as the cluster takes it."""
+    given = {name: options[name] for name in _OF_SCHEDULE if options.get(name) is not None}
+    if not given:
+        return None
+    if ("schedule" in given) == ("every" in given):
+        raise TypeError('a schedule needs either `schedule="0 3 * * *"` or `every="5m"`')
+    times = {"cron": given.pop("schedule")} if "schedule" in given else {"every_ms": to_ms(given.pop("every"))}
+    return {"times": times, **given}
+
+
 def defaults(options: Mapping[str, Any]) -> dict[str, Any]:
     """The defaults of a function, as the cluster takes them."""
+    options = {name: value for name, value in options.items() if name not in _OF_SCHEDULE}
     for name in options.keys() - Defaults.__annotations__.keys():
         raise TypeError(f"{name} can't be a default of a function; these can: {', '.join(Defaults.__annotations__)}")
     codes = {"retry_on": RetryOn.of(options["retry_on"]).codes} if "retry_on" in options else {}
@@ -153,6 +182,8 @@ def _constraint(text: str) -> dict[str, Any]:
         return {"label": found[1], "rule": "exists"}
     raise ValueError(f"{text!r} is no constraint: write zone=a, zone!=a, 'zone in (a, b)' or 'gpu exists'")
 
+
+_OF_SCHEDULE = Declared.__optional_keys__ - Defaults.__optional_keys__
 
 _WORDS: dict[str, tuple[str, Callable[[Any], Any]]] = {
     "stdin": ("stdin", to_payload),

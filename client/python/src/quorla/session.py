@@ -62,6 +62,10 @@ class Session:
         functions = [{"name": offer.name, "version": offer.version} for offer in offers.values()]
         sources = {one["name"]: one["source"] for one in self._descriptions if one["source"] and not one["version"]}
         self._opening = {**opening, "functions": functions, "reads_files": True, "sources": sources}
+        if schedules := {
+            name: offer.schedule for name, offer in offers.items() if offer.schedule and name == offer.name
+        }:
+            self._opening["schedules"] = schedules
         self._calls = Calls(opening["slots"])
         self._running: dict[int, Execution] = {}
         self._words: dict[int, tuple[str, dict[str, Any]]] = {}

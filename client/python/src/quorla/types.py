@@ -1392,6 +1392,10 @@ class Options(TypedDict, total=False):
     """Which nodes may run it, by their labels; all must hold. Default: any node."""
     counted_resources: dict[str, int]
     """Counted resources that it takes while it runs, such as `{\"gpu\": 1}`. Default: none."""
+    context: dict[str, str]
+    """Texts by name that travel with the job to its function and its steps. Default: none."""
+    unique: bool
+    """Drops it while an equal unique job waits or runs. Default: that of the function, or false."""
     debounce_ms: int
     """Debounces it: it waits this many milliseconds, and is cancelled if a debounced job with the same queue, name
     and `key` arrives before it has started. Default: none.

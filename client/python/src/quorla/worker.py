@@ -16,17 +16,19 @@ from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
 
 from quorla import django, options, program, sentry, traces
 from quorla.amounts import Duration, Size, to_seconds, to_size
+from quorla.arguments import Arguments, TaskOffer
 from quorla.async_client import AsyncClient
 from quorla.client import Client
 from quorla.errors import Refused
 from quorla.link import LoopLink
 from quorla.middleware import M, Middleware, checked
-from quorla.offer import Offer, add_offer, find_offer
+from quorla.offer import Later, Offer, R, add_offer, find_offer
 from quorla.printed import capturing
 from quorla.retries import RetryOn
 from quorla.session import Replacement, Session
 from quorla.signals import signals_to
 from quorla.supervisor import Supervisor, SupervisorLink
+from quorla.task import AsyncTask, Clients, Decorator, P, Task, WithAsyncJob, WithJob
 from quorla.threads import run_until, running_loop
 
 if TYPE_CHECKING:
@@ -64,6 +66,9 @@ class Worker:
         if processes is not None and processes < 1:
             raise ValueError(f"processes is {processes}, and must be 1 or more")
         self._client = client
+        self._clients = Clients(client)
+        self._test_clients: tuple[Client, AsyncClient] | None = None
+        """Set if it runs for a `DevCluster`."""
         self._processes = processes
         self._memory_max = None if memory_max is None else to_size(memory_max)
         self._opening: dict[str, Any] = {"name": name, "slots": slots, "labels": dict(labels or {})}
@@ -84,7 +89,7 @@ class Worker:
         *,
         typed: bool | None = ...,
         description: str | None = ...,
-        **defaults: Unpack[options.Defaults],
+        **defaults: Unpack[options.Declared],
     ) -> F: ...
     @overload
     def function(
@@ -94,7 +99,7 @@ class Worker:
         *,
         typed: bool | None = ...,
         description: str | None = ...,
-        **defaults: Unpack[options.Defaults],
+        **defaults: Unpack[options.Declared],
     ) -> Callable[[F], F]: ...
     def function(
         self,
@@ -103,7 +108,7 @@ class Worker:
         *,
         typed: bool | None = None,
         description: str | None = None,
-        **defaults: Unpack[options.Defaults],
+        **defaults: Unpack[options.Declared],
     ) -> Any:
         """Offers a function under this name, or under its own. It is called with the caller's value and a `Job`, or an
         `AsyncJob` if it is `async def`.
@@ -115,19 +120,68 @@ class Worker:
         """
         fields = options.defaults(defaults)
         retry_on = RetryOn.of(defaults.get("retry_on", ()))
+        schedule = options.schedule(defaults)
 
         def offer(function: F) -> F:
-            named = name if name and isinstance(name, str) else getattr(function, "__name__", "")
-            if not named or named == "<lambda>":
-                raise ValueError('the function has no name of its own: offer it with `worker.function("name")`')
-            if (known := find_offer(self.offers, named, version)) and known.version == version:
-                raise ValueError(f"the function {named} is offered twice: give each a version of its own")
-            add_offer(
-                self.offers, Offer(function, named, version, typed, description, fields, retry_on, self._middleware)
-            )
+            named = self._new_name(name, version, function)
+            made = Offer(function, named, version, typed, description, fields, retry_on, self._middleware, schedule)
+            add_offer(self.offers, made)
             return function
 
         return offer(name) if callable(name) else offer
+
+    @overload
+    def task(self, name: WithAsyncJob[P, R]) -> AsyncTask[P, R]: ...
+    @overload
+    def task(self, name: WithJob[P, R]) -> Task[P, R]: ...
+    @overload
+    def task(self, name: Callable[P, Later[R]]) -> AsyncTask[P, R]: ...
+    @overload
+    def task(self, name: Callable[P, R]) -> Task[P, R]: ...
+    @overload
+    def task(
+        self,
+        name: str | None = ...,
+        version: str | None = ...,
+        *,
+        description: str | None = ...,
+        **defaults: Unpack[options.Declared],
+    ) -> Decorator: ...
+    def task(
+        self,
+        name: Any = None,
+        version: str | None = None,
+        *,
+        description: str | None = None,
+        **defaults: Unpack[options.Declared],
+    ) -> Any:
+        """Like `function`, for a function with any arguments: callers write `charge.submit(1, 500, currency="USD")`.
+        Its arguments and result follow its type hints. If its first parameter is `job`, that gets the job.
+        """
+        fields = options.defaults(defaults)
+        retry_on = RetryOn.of(defaults.get("retry_on", ()))
+        schedule = options.schedule(defaults)
+
+        def offer(function: Callable[..., Any]) -> Task[..., Any]:
+            named = self._new_name(name, version, function)
+            arguments = Arguments(function, named)
+            if schedule and arguments.required:
+                raise TypeError(f"the task {named} has a schedule, so {arguments.required[0]} needs a default")
+            handler = arguments.handler()
+            made = TaskOffer(handler, named, version, True, description, fields, retry_on, self._middleware, schedule)
+            made.arguments = arguments
+            add_offer(self.offers, made)
+            return (AsyncTask if made.is_async else Task)(made, self._clients)
+
+        return offer(name) if callable(name) else offer
+
+    def _new_name(self, name: object, version: str | None, function: Callable[..., Any]) -> str:
+        named = name if name and isinstance(name, str) else str(getattr(function, "__name__", ""))
+        if not named or named == "<lambda>":
+            raise ValueError('the function has no name of its own: offer it with `worker.function("name")`')
+        if (known := find_offer(self.offers, named, version)) and known.version == version:
+            raise ValueError(f"the function {named} is offered twice: give each a version of its own")
+        return named
 
     def middleware(self, middleware: M) -> M:
         """Adds code that runs around each attempt of each function, in its thread or task. It takes the value and the
@@ -261,12 +315,16 @@ class Worker:
         runner.join()
 
     async def _serve(self, drain: float, replacement: Replacement | None) -> Session:
+        self._clients.of_test = self._test_clients
         link = LoopLink((self._client or Client.from_env()).transport)
         name = self._opening["name"] or socket.gethostname()
         if self._supervisor_link or not self._opening["name"]:
             name = f"{name}-{os.getpid()}"
         if not self.offers:
             log.warning("the worker %s offers no function: nothing will ever call it", name)
+        scheduled = [offer.name for key, offer in self.offers.items() if offer.schedule and key == offer.name]
+        if scheduled and not os.environ.get("QUORLA_SERVICE"):
+            log.warning("the schedules of %s take effect only if this worker runs as a service", ", ".join(scheduled))
         session = Session(link, {**self._opening, "name": name}, self.offers, replacement)
         if self._supervisor_link:
             self._supervisor_link.say("started")

@@ -30,6 +30,8 @@ class Cluster(AnyCluster):
     break a replay fails here. Sleeps, backoffs and the time for answers pass at once.
 
     Commands must be faked, unless `run_commands` lets them run on this machine. `params` become `job.params`.
+
+    From now on, the tasks of these workers are submitted to this cluster.
     """
 
     def __init__(self, *workers: Worker, run_commands: bool = False, params: Mapping[str, str] | None = None) -> None:
@@ -52,6 +54,8 @@ class Cluster(AnyCluster):
         """For code that submits and calls."""
         self.async_client = AsyncClient.over(awaiting)
         """The same for asyncio, such as a FastAPI application."""
+        for worker in workers:
+            worker._clients.of_test = self.client, self.async_client
 
     @property
     def elapsed(self) -> datetime.timedelta:

@@ -104,6 +104,8 @@ class DevCluster(AnyCluster):
         """Runs a worker in a thread within `with`: for this cluster, whichever client it was given."""
         served, name = copy.copy(worker), f"test-{secrets.token_hex(4)}"
         served._client = Client(self.url, self.token)
+        served._test_clients = self.client, self.async_client
+        served._processes = served._memory_max = None
         served._opening = {**worker._opening, "name": name}
         for offer in worker.offers.values():
             add_offer(self._offers, offer)

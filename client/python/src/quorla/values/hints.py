@@ -49,6 +49,11 @@ def result_hint(function: Callable[..., Any]) -> Any:
     return _resolve(hints.get("return", Any), source)
 
 
+def parameter_hint(function: Callable[..., Any], parameter: inspect.Parameter) -> Any:
+    """The hint of one of its parameters."""
+    return _resolve(parameter.annotation, _source(function))
+
+
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
     """As `inspect.signature`, also if a hint uses a name that is defined later, or only for type checkers."""
     if sys.version_info >= (3, 14):

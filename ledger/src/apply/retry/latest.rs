@@ -49,7 +49,7 @@ impl<R: Records> Transaction<'_, R> {
         inherit(origin, *former, ended.submitted_at);
         check_params(&origin.params).map_err(|error| invalid(error.message))?;
         *spec = latest;
-        let progress = self.carry_over(ended, &mut plan, from)?;
+        let progress = self.carry_to_latest(ended, &mut plan, from)?;
         ended.extras.get_or_insert_default().run = (!plan.is_empty()).then(|| Box::new(progress));
         Ok(plan)
     }
@@ -67,7 +67,7 @@ impl<R: Records> Transaction<'_, R> {
 
     /// The progress of an ended run in terms of a new plan, which gets the data of its steps. If steps were added, removed or
     /// connected otherwise, no result is known to fit. Then all run again, but only if the request says so.
-    fn carry_over(
+    fn carry_to_latest(
         &self,
         ended: &JobRecord,
         plan: &mut [PlannedStep],

@@ -22,7 +22,12 @@ PYTHON_OPTIONS = {
     "quorla.teams": ["TeamOptions"],
 }
 """The types that list the keyword arguments of methods."""
-TYPESCRIPT_MODULES = {"quorla": ["index", "browser"], "quorla/testing": ["testing"], "quorla/ai": ["ai"]}
+TYPESCRIPT_MODULES = {
+    "quorla": ["index", "browser"],
+    "quorla/testing": ["testing"],
+    "quorla/ai": ["ai"],
+    "quorla/chat": ["chat"],
+}
 
 
 def python() -> str:

@@ -8,6 +8,7 @@ import { Timeout } from "./ai/timeouts.js";
 import { type Approvals, type DurableOptions, Tools } from "./ai/tools.js";
 import type { Job } from "./steps/job.js";
 
+export { ChatBackend, type ChatOptions, type Turn, type TurnHandler } from "./ai/backend.js";
 export { clusterModel, type DurableOptions };
 
 interface Settings {

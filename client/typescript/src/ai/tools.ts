@@ -30,7 +30,24 @@ type Execute = NonNullable<Tool["execute"]>;
 /** The model is told of each error of a tool, so that is a result too: a later attempt must not try the tool again. */
 type Outcome = { output: string } | { thrown: string } | { error: { name: string; message: string } };
 
-const DENIED = "A person has denied this call, so the tool did not run.";
+/** One call of a tool, as the model has requested it. */
+export interface Call {
+  toolName: string;
+  toolCallId: string;
+  input: unknown;
+}
+/** Learns what the tools of a job's agents do, before the stream tells of it. */
+export interface Observer {
+  /** Runs around a question. `isForUser` is false if it names the people who may answer. */
+  approval(call: Call, isForUser: boolean, ask: () => Promise<boolean>): Promise<boolean>;
+  /** Runs around a call in each attempt. `step` gets what must run around the tool's own code. */
+  call(call: Call, step: (around: (work: () => Promise<unknown>) => Promise<unknown>) => unknown): Promise<unknown>;
+}
+
+/** By the object of its job. */
+export const observers = new WeakMap<object, Observer>();
+
+export const DENIED = "A person has denied this call, so the tool did not run.";
 const DONE = "A person has confirmed that this call has done its work. Its result was lost.";
 const UNKNOWN = { outcome: "unknown" };
 const TAG = "$javascript";
@@ -66,17 +83,17 @@ export class Tools {
 
   /** The SDK's own rules decide which calls need approval, in its order of precedence. */
   questions(rules: Approvals | undefined): Approvals {
-    if (typeof rules === "function")
-      return async (call) => this.#ask(call.toolCall.toolName, call.toolCall.input, await rules(call));
+    if (typeof rules === "function") return async (call) => this.#ask(call.toolCall, await rules(call));
     return this.#each((name, { needsApproval }) => async (input, call) => {
       const rule = rules && Object.hasOwn(rules, name) ? rules[name] : undefined;
-      if (rule != null) return this.#ask(name, input, typeof rule === "function" ? await rule(input, call) : rule);
+      const asked = { toolName: name, toolCallId: call.toolCallId, input };
+      if (rule != null) return this.#ask(asked, typeof rule === "function" ? await rule(input, call) : rule);
       const { toolCallId, messages, toolContext: context } = call;
       const isNeeded =
         typeof needsApproval === "function"
           ? await needsApproval(input, { toolCallId, messages, context })
           : needsApproval;
-      return this.#ask(name, input, isNeeded ? "user-approval" : undefined);
+      return this.#ask(asked, isNeeded ? "user-approval" : undefined);
     });
   }
 
@@ -92,7 +109,12 @@ export class Tools {
         // The tools of an agent or of code that runs within a step are part of that one.
         const isRecorded = !this.options.unrecorded?.includes(name) && !scope.getStore()?.step;
         this.#hasUnrecordedCall ||= !isRecorded && !scope.getStore()?.step;
-        return isRecorded ? this.#step(name, execute, [input, call]) : execute(input, call);
+        const run = (own: Execute) => (isRecorded ? this.#step(name, own, [input, call]) : own(input, call));
+        const observer = !scope.getStore()?.step && observers.get(this.job);
+        if (!observer) return run(execute);
+        return observer.call({ toolName: name, toolCallId: call.toolCallId, input }, (around) =>
+          run(() => around(() => last(execute(input, call)))),
+        );
       });
     const convert = tool.toModelOutput?.bind(tool);
     const toModelOutput: Tool["toModelOutput"] =
@@ -108,14 +130,16 @@ export class Tools {
     return Object.fromEntries(Object.entries(this.tools).map(([name, tool]) => [name, change(name, tool as Tool)]));
   }
 
-  async #ask(tool: string, input: unknown, status: ToolApprovalStatus): Promise<ToolApprovalStatus> {
+  async #ask(call: Call, status: ToolApprovalStatus): Promise<ToolApprovalStatus> {
     if ((typeof status === "object" ? status.type : status) !== "user-approval") return status;
+    const { toolName: tool, input } = call;
     const { by, within } = this.options;
     const terms = { answers: ["yes", "no"], by, within, otherwise: within === undefined ? undefined : "no" };
     const ask = () => this.job.ask(`Run ${tool}?`, { details: plain(input), ...terms });
-    const answer = await (this.timeout?.during(ask) ?? ask());
-    if (answer === "yes") this.#approved.add(tool);
-    return answer === "yes" ? "approved" : { type: "denied", reason: DENIED };
+    const approves = async () => (await (this.timeout?.during(ask) ?? ask())) === "yes";
+    const isApproved = await (observers.get(this.job)?.approval(call, !by?.length, approves) ?? approves());
+    if (isApproved) this.#approved.add(tool);
+    return isApproved ? "approved" : { type: "denied", reason: DENIED };
   }
 
   async #step(tool: string, execute: Execute, [input, call]: Parameters<Execute>): Promise<unknown> {
@@ -198,7 +222,7 @@ function snapshot(context: unknown): Record<string, string | undefined> {
   return Object.fromEntries(Object.entries(context ?? {}).map(([name, value]) => [name, text(value)]));
 }
 
-function plain(value: unknown): unknown {
+export function plain(value: unknown): unknown {
   return JSON.parse(JSON.stringify(value) ?? "null");
 }
 

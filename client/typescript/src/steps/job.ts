@@ -29,6 +29,7 @@ import { checkRacers, madeOf, type Raced, type Racer, race } from "./races.js";
 import { digest } from "./replay.js";
 import { checkUnmasked, handled, type Runner, type Step, whole } from "./runner.js";
 import { scope } from "./scope.js";
+import { outputs } from "./writes.js";
 
 const PROGRESS_BYTES_MAX = 256;
 /** Of a longer input of `job.step`, only a digest is recorded, unless an undo needs it. */
@@ -120,6 +121,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     this.#runner = runner;
     this.#host = host;
     journals.set(this, runner.order.journal);
+    outputs.set(this, runner.writes);
     this.id = given.job;
     this.function = given.function;
     this.fence = given.fence;

@@ -12,6 +12,9 @@ const PENDING_BYTES_MAX = 1 << 20;
 /** False if the node takes no more. */
 export type Send = (write: Omit<CallWrite, "job" | "fence">) => Promise<boolean>;
 
+/** By the object of its job, for a chat. Unlike `job.write`, it also writes while the function repeats itself. */
+export const outputs = new WeakMap<object, Writes>();
+
 export class Writes {
   #changes = new Changes();
   #pending: Uint8Array[] = [];

@@ -2,11 +2,9 @@
 
 import { openai } from "@ai-sdk/openai";
 import { ToolLoopAgent, tool } from "ai";
-import { type Job, Worker } from "quorla";
+import type { Job } from "quorla";
 import { ChatBackend, durable } from "quorla/ai";
 import { z } from "zod";
-
-export const worker = new Worker();
 
 const tools = (user: string, job: Job) => ({
   refund: tool({
@@ -29,7 +27,7 @@ const tools = (user: string, job: Job) => ({
   }),
 });
 
-export const chat = new ChatBackend(worker, "chat", { attempts: 3 }, ({ messages, user }, job) => {
+export const chat = new ChatBackend("chat", { attempts: 3 }, ({ messages, user }, job) => {
   const agent = new ToolLoopAgent({
     model: openai.chat("smart"),
     instructions: "You help the customers of a shop.",

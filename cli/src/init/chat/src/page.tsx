@@ -16,7 +16,7 @@ function Chat({ messages }: { messages: UIMessage[] }) {
 
   function show(part: UIMessage["parts"][number]) {
     if (part.type === "text") return <p>{part.text}</p>;
-    if (part.type === "file") return <a href={part.url}><img src={part.url} alt={part.url.split("/").pop()} /></a>;
+    if (part.type === "file") return <a href={part.url}><img src={part.url} alt={part.filename} /></a>;
     if (!isToolUIPart(part)) return null;
     const call = <code>{getToolName(part)} {JSON.stringify(part.input)}</code>;
     if (part.state !== "approval-requested") return <p>{call}: {part.state}</p>;

@@ -14,7 +14,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from functools import cached_property, partial
 from importlib import metadata
-from typing import Any, Callable, NamedTuple, TypedDict, TypeVar
+from typing import Any, Callable, NamedTuple, Protocol, TypedDict, TypeVar
 from weakref import WeakKeyDictionary
 
 from quorla import values
@@ -58,6 +58,31 @@ class ToolCall(NamedTuple):
     arguments: Any
     is_approved: bool
     """Then it begins only once, unless a person says that it has not done its work."""
+
+
+class ObservedCall(NamedTuple):
+    """One call of a tool, as the model has requested it."""
+
+    tool: str
+    id: str
+    arguments: Any
+    is_recorded: bool
+
+
+Work = Callable[[], Awaitable[Any]]
+
+
+class Observer(Protocol):
+    """Learns what the tools of a job's agents do, before the stream tells of it."""
+
+    async def approval(self, call: ObservedCall, is_for_user: bool, ask: Callable[[], Awaitable[bool]]) -> bool:
+        """Runs around a question. `is_for_user` is false if it names the people who may answer."""
+
+    async def call(self, call: ObservedCall, step: Callable[[Callable[[Work], Awaitable[Any]]], Awaitable[Any]]) -> Any:
+        """Runs around a call in each attempt. `step` gets what must run around the tool's own code."""
+
+
+observers: dict[Job | AsyncJob, Observer] = {}
 
 
 class Codec(NamedTuple):
@@ -221,9 +246,19 @@ class Run:
             expiry = self._expiry if expires else {}
             return await self.job.ask(question, details, answers=answers, by=self._by, **expiry)
 
-    async def approves(self, tool: str, arguments: Any) -> bool:
+    @property
+    def observer(self) -> Observer | None:
+        """The tools of an agent that runs within a step are part of that one."""
+        return None if within_step.get() else observers.get(self.job)
+
+    async def approves(self, tool: str, arguments: Any, call_id: str = "") -> bool:
         """Asks people whether a tool may run."""
-        is_approved = await self.async_ask(*approval(tool, arguments)) == "yes"
+
+        async def ask() -> bool:
+            return await self.async_ask(*approval(tool, arguments)) == "yes"
+
+        call = ObservedCall(tool, call_id, arguments, self.records(tool))
+        is_approved = await (self.observer.approval(call, not self._by, ask) if self.observer else ask())
         if is_approved:
             self.approved.add(tool)
         return is_approved

@@ -5,8 +5,10 @@ from __future__ import annotations
 import copy
 import json
 import sys
+from collections.abc import Awaitable
 from dataclasses import dataclass, replace
-from typing import Any, NoReturn
+from functools import partial
+from typing import Any, Callable, NoReturn
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError
 from pydantic_ai import DeferredToolRequests, DeferredToolResults, RunContext, ToolDenied, ToolReturn
@@ -29,9 +31,11 @@ from quorla.frameworks._run import (
     DENIED,
     DONE,
     Codec,
+    ObservedCall,
     Options,
     Run,
     ToolCall,
+    Work,
     foreign_model,
     require,
     step_name,
@@ -132,7 +136,7 @@ class _Durable(AbstractCapability[Any]):
     ) -> DeferredToolResults:
         results = DeferredToolResults()
         for call in requests.approvals:
-            is_approved = await self.run.approves(call.tool_name, call.args_as_dict())
+            is_approved = await self.run.approves(call.tool_name, call.args_as_dict(), call.tool_call_id)
             results.approvals[call.tool_call_id] = is_approved or ToolDenied(DENIED)
         return results
 
@@ -179,15 +183,31 @@ class _Steps(WrapperToolset[Any]):
     async def call_tool(
         self, name: str, tool_args: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]
     ) -> Any:
+        step = partial(self._call, name, tool_args, ctx, tool)
+        if not (observer := self.run.observer):
+            return await step(lambda work: work())
+        if tool.tool_def.ui_visibility not in (None, "public"):
+            raise self.run.refuse(unsupported(f"hide the tool {name} in a chat", "Remove its ui_visibility."))
+        call = ObservedCall(name, ctx.tool_call_id or "", _arguments(ctx), self.run.records(name))
+        return await observer.call(call, step)
+
+    async def _call(
+        self,
+        name: str,
+        tool_args: dict[str, Any],
+        ctx: RunContext[Any],
+        tool: ToolsetTool[Any],
+        around: Callable[[Work], Awaitable[Any]],
+    ) -> Any:
         if not self.run.records(name):
             with self.run.unrecorded_call():
-                return await self.wrapped.call_tool(name, tool_args, ctx, tool)
+                return await around(partial(self.wrapped.call_tool, name, tool_args, ctx, tool))
 
         async def work() -> Any:
             own, usage = _step_context(ctx), copy.deepcopy(ctx.usage)
             try:
                 with self.run.watching(name, ctx.deps):
-                    result = await self.wrapped.call_tool(name, tool_args, own, tool)
+                    result = await around(partial(self.wrapped.call_tool, name, tool_args, own, tool))
             except (ApprovalRequired, CallDeferred, ModelRetry, ToolFailed, ValidationError) as signal:
                 return {**_written(signal), **_changes(own, usage)}
             kind = "tool_return" if isinstance(result, ToolReturn) else "value"
@@ -197,13 +217,17 @@ class _Steps(WrapperToolset[Any]):
             except ValueError as error:
                 raise failures.unfit("write the result", error) from None
 
-        # The arguments as the model wrote them have no defaults, which could be random.
-        calls = (call for message in ctx.messages[::-1] for call in message.parts if isinstance(call, ToolCallPart))
-        arguments = next((call.args_as_dict() for call in calls if call.tool_call_id == ctx.tool_call_id), None)
+        arguments = _arguments(ctx)
         given = {"approved": arguments} if ctx.tool_call_approved else arguments
         call = ToolCall(name, step_name(name, ctx.tool_call_id), given, ctx.tool_call_approved)
         recorded = await self.run.async_tool_step(call, work)
         return DONE if recorded is None else _read(_apply_changes(ctx, recorded))
+
+
+def _arguments(ctx: RunContext[Any]) -> dict[str, Any] | None:
+    """The arguments as the model wrote them have no defaults, which could be random."""
+    calls = (call for message in ctx.messages[::-1] for call in message.parts if isinstance(call, ToolCallPart))
+    return next((call.args_as_dict() for call in calls if call.tool_call_id == ctx.tool_call_id), None)
 
 
 def _refusing(method: str) -> Any:

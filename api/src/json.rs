@@ -1,5 +1,7 @@
 //! JSON that Quorla keeps for its users: as they wrote it, and in one form for comparisons.
 
+mod finite;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -7,6 +9,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
+
+pub use finite::Finite;
 
 /// Levels of a value that [`canonical`] looks into. Each level reads its text once more.
 const CANONICAL_DEPTH_MAX: u32 = 16;

@@ -82,7 +82,7 @@ impl JobRequest {
     /// assert_eq!(job.stdin.as_bytes(), br#"["cat.png",64]"#);
     /// ```
     pub fn call<I: Serialize + ?Sized>(function: impl Into<String>, input: &I) -> Result<Self, serde_json::Error> {
-        let input = serde_json::to_vec(input)?;
+        let input = serde_json::to_vec(&crate::json::Finite(input))?;
         let mut job = Self::new(Vec::<String>::new()).stdin(input);
         job.function = Some(Function::named(function));
         job.output_tail_bytes = OUTPUT_TAIL_BYTES_MAX;

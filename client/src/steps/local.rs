@@ -1,5 +1,6 @@
 //! Steps that run in this process. Each costs one request, and no slot.
 
+use quorla_api::json::Finite;
 use quorla_api::{
     CallOutcome, ErrorBody, ErrorCode, JobId, JobRequest, LocalStep, LocalStepRun, Payload, limits::RESULT_BYTES_MAX,
 };
@@ -50,7 +51,7 @@ impl Steps {
         O: Serialize + DeserializeOwned,
         E: Into<Failure>,
     {
-        let input = serde_json::to_vec(input).map_err(|error| {
+        let input = serde_json::to_vec(&Finite(input)).map_err(|error| {
             ErrorBody::new(
                 ErrorCode::InvalidRequest,
                 format!("run the step {name}: its input has no form in JSON: {error}"),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use quorla_api::json::Finite;
 use quorla_api::{Call, EventPublished, JobFiles, JobId, Origin, Payload, Progress, RequestId, ValueLimits};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -235,7 +236,7 @@ impl<I> Job<I> {
     ) -> Result<EventPublished, Failure> {
         let unfit =
             |error| Failure::with_code(Failure::UNFIT, format!("write the input of the event {event}: {error}"));
-        let mut input = serde_json::to_value(input).map_err(unfit)?;
+        let mut input = serde_json::to_value(&Finite(input)).map_err(unfit)?;
         // The order of a hash map differs between attempts.
         input.sort_all_objects();
         let input = input.to_string();

@@ -3,6 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use quorla_api::Payload;
+use quorla_api::json::Finite;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -32,7 +33,7 @@ impl Memory {
 
     pub(super) fn write<S: Serialize + ?Sized>(&self, state: &S) -> Result<(), Failure> {
         self.check_key()?;
-        let json = serde_json::to_vec(state).map_err(|error| unfit(&format!("write the state: {error}")))?;
+        let json = serde_json::to_vec(&Finite(state)).map_err(|error| unfit(&format!("write the state: {error}")))?;
         if !quorla_api::sets_in(&json).is_empty() {
             return Err(unfit("write the state: it keeps no files from expiring; give them a name, and store that"));
         }

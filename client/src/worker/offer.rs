@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use futures::FutureExt as _;
 use futures::future::{AbortRegistration, Abortable, BoxFuture};
+use quorla_api::json::Finite;
 use quorla_api::limits::RESULT_BYTES_MAX;
 use quorla_api::{CallOutcome, Function, JobFailure, Payload};
 use serde::Serialize;
@@ -90,7 +91,7 @@ fn read<I: DeserializeOwned>(input: &Payload) -> Result<I, Failure> {
 }
 
 pub(crate) fn write<O: Serialize + ?Sized>(result: &O) -> Result<Payload, Failure> {
-    serde_json::to_vec(result).map(Payload::from).map_err(|error| unfit_result(&error.to_string()))
+    serde_json::to_vec(&Finite(result)).map(Payload::from).map_err(|error| unfit_result(&error.to_string()))
 }
 
 /// A result that must fit into the ledger, as JSON.

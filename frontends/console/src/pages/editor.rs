@@ -69,6 +69,8 @@ enum Op {
     /// Reviews the text against the newest version, in place of the one that was opened.
     Rebase,
     Apply,
+    /// Applies although the review has said that an overlay is dropped, or that a step keeps its own value.
+    ApplyAnyway,
 }
 
 /// The stored version that the editor was opened with.
@@ -106,10 +108,12 @@ pub(crate) async fn change(visit: &Visit, form: Fields) -> Result<Response, Erro
         // A field that could not be written is not in the text yet.
         _ if sheet.has_problems() || sheet.refusal.is_some() => {}
         Op::Download => return Ok(download(&sheet.file_name(), sheet.text)),
-        Op::Review | Op::Rebase | Op::Apply if sheet.checked.is_ok() => {
+        Op::Review | Op::Rebase | Op::Apply | Op::ApplyAnyway if sheet.checked.is_ok() => {
             return review::respond(visit, opened, sheet, &op).await;
         }
-        Op::Review | Op::Rebase | Op::Apply => sheet.refusal = Some("correct the mistake first".to_owned()),
+        Op::Review | Op::Rebase | Op::Apply | Op::ApplyAnyway => {
+            sheet.refusal = Some("correct the mistake first".to_owned())
+        }
         _ => {}
     }
     Ok(panes::respond(visit, opened.as_ref(), sheet, StatusCode::OK).await)

@@ -30,7 +30,7 @@ struct Review<'v> {
     definition: Definition,
 }
 
-/// Answers `Review`, `Rebase` or `Apply` for a text without mistakes. If the cluster refuses, the editor keeps the text.
+/// Answers `Review`, `Rebase`, `Apply` or `ApplyAnyway` for a text without mistakes. If the cluster refuses, the editor keeps the text.
 pub(super) async fn respond(
     visit: &Visit,
     opened: Option<OpenedVersion>,
@@ -64,7 +64,7 @@ pub(super) fn request(visit: &Visit, definition: Definition, version: u32, dry_r
         dry_run,
         idempotency_key: None,
         if_version: Some(version),
-        // The text began with the overlays of that version, and the review shows if they were deleted.
+        // `Review::objections` has checked the overlays of exactly that version.
         drop_overlays: true,
     })))
 }
@@ -81,14 +81,24 @@ impl Review<'_> {
         if self.base() != newest.as_ref() {
             return Ok(self.conflict(current).await);
         }
-        match self.send(*op != Op::Apply).await {
-            Ok(applied) if *op == Op::Apply => {
+        let objections = current.as_ref().map_or_default(|view| self.objections(&view.definition));
+        let applies = *op == Op::ApplyAnyway || (*op == Op::Apply && objections.is_empty());
+        match self.send(!applies).await {
+            Ok(applied) if applies => {
                 Ok(Redirect::to(&address("/console/definition", &[("name", &applied.name)])).into_response())
             }
-            Ok(applied) => Ok(self.changes(&applied)),
+            Ok(applied) => Ok(self.changes(&applied, &objections)),
             Err(error) if error.code == ErrorCode::DefinitionChanged => Ok(self.conflict(self.current().await?).await),
             Err(error) => Err(error),
         }
+    }
+
+    /// R170: why `quorla apply` would refuse the text without an option.
+    fn objections(&self, current: &Definition) -> Vec<String> {
+        let checks =
+            [self.definition.check_keeps_overlays(current), self.sheet.overrides.check(current, &self.definition)];
+        let reason = |error: ErrorBody| error.message.trim_start_matches("apply a definition: ").to_owned();
+        checks.into_iter().filter_map(Result::err).map(reason).collect()
     }
 
     /// The version that was opened, unless the text has another name by now.
@@ -108,7 +118,7 @@ impl Review<'_> {
         Ok(ask!(self.visit, request, Reply::Definition(DefinitionReply::Applied(applied)) => *applied))
     }
 
-    fn changes(&self, applied: &DefinitionApplied) -> Response {
+    fn changes(&self, applied: &DefinitionApplied, objections: &[String]) -> Response {
         let name = &self.definition.name;
         let previous = applied.previous.as_ref();
         let title = match (applied.changed, previous) {
@@ -116,8 +126,9 @@ impl Review<'_> {
             (true, None) => format!("Create {name}?"),
             (true, Some(_)) => format!("Apply version {} of {name}?", applied.version),
         };
+        let (op, label) = if objections.is_empty() { (Op::Apply, "Apply") } else { (Op::ApplyAnyway, "Apply anyway") };
         let button = html! {
-            @if applied.changed { button.main id="apply" name="op" value=(Op::Apply.value()) { "Apply" } }
+            @if applied.changed { button.main id="apply" name="op" value=(op.value()) { (label) } }
         };
         let notes = html! {
             p.lead {
@@ -131,6 +142,7 @@ impl Review<'_> {
                     " It is a copy: " (opened.name) " stays as it is."
                 }
             }
+            @for objection in objections { p.verdict.is-held { (Icon::Held.render()) span { "Check this first: " (objection) "." } } }
             @for warning in &applied.warnings { p.verdict.is-held { (Icon::Held.render()) span { (sentence(warning)) } } }
         };
         let previous = if applied.changed { previous } else { Some(&self.definition) };

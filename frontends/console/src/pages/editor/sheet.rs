@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorla_client::Definition;
-use quorla_definitions::{After, Draft, Format, Mistake, as_file, read_definition};
+use quorla_definitions::{After, Draft, Format, Mistake, StepOverrides, as_file, read_definition};
 
 use super::{
     Op,
@@ -19,6 +19,8 @@ pub(super) struct Sheet {
     pub(super) text: String,
     /// The definition, as `quorla apply` reads the text.
     pub(super) checked: Result<Definition, Mistake>,
+    /// The defaults of the text that its steps replace.
+    pub(super) overrides: StepOverrides,
     /// The text, if fields can change it.
     pub(super) draft: Option<Draft>,
     /// The step whose form is shown. `None`: that of the whole definition.
@@ -56,12 +58,14 @@ struct Editing {
 
 impl Sheet {
     pub(super) fn of(text: String, selected: Option<String>) -> Self {
-        let checked = read_definition(text.as_bytes(), None).map(|parsed| parsed.definition);
+        let parsed = read_definition(text.as_bytes(), None);
+        let overrides = parsed.as_ref().map(|parsed| &parsed.overrides).ok().cloned().unwrap_or_default();
+        let checked = parsed.map(|parsed| parsed.definition);
         let draft = Draft::parse(&text).ok();
         let sketch = draft.as_ref().filter(|_| checked.is_err()).map(Draft::sketch);
         // While the text can't be parsed, the selection is kept.
         let selected = selected.filter(|step| draft.as_ref().is_none_or(|draft| draft.names().contains(step)));
-        Self { text, checked, draft, selected, typed: BTreeMap::new(), refusal: None, focus: None, sketch }
+        Self { text, checked, overrides, draft, selected, typed: BTreeMap::new(), refusal: None, focus: None, sketch }
     }
 
     pub(super) fn edited(form: &Fields, mut op: Op, clock: &Clock) -> Self {
@@ -178,7 +182,14 @@ impl Editing {
             }
             Op::Connect(from, to) => return self.draft.connect(from, to),
             Op::Disconnect(from, to) => return self.draft.disconnect(from, to),
-            Op::Check | Op::Restore | Op::Convert | Op::Download | Op::Review | Op::Rebase | Op::Apply => return Ok(()),
+            Op::Check
+            | Op::Restore
+            | Op::Convert
+            | Op::Download
+            | Op::Review
+            | Op::Rebase
+            | Op::Apply
+            | Op::ApplyAnyway => return Ok(()),
         };
         let name = self.draft.add_step(after)?;
         self.draft.set(Some(&name), "command", serde_json::json!(["sh", "-c", "echo hello"]))?;

@@ -221,6 +221,7 @@ async fn recovery_drill_and_takeover_need_the_key_and_work_with_it() {
     let place = tempfile::tempdir().unwrap();
     let target = place.path().display().to_string();
     let backup_key = keys.file("f");
+    shell.exits(2, &["backup", "create", &target]).await.has(&["--plain"]);
     shell.exits(0, &["backup", "create", &target, "--key", &backup_key]).await;
     let drill = ["backup", "drill", &target, "--key", &backup_key];
     refuses(&shell, &drill, "encryption_key_missing").await;

@@ -19,13 +19,18 @@ impl JobRequest {
             }
         }
         found.extend(self.retry_warning().map(str::to_owned));
-        found.extend(self.command_warning());
-        found.extend(self.variable_warning());
+        found.extend(self.program_warning().or_else(|| self.shell_syntax()));
         found.extend(self.files_warning());
         if self.hosts.iter().any(|entry| ["127.0.0.1", "::1"].contains(&entry.host())) {
             found.push("`network` has the sandbox's own address; for a port of its node, write localhost:PORT".into());
         }
         found
+    }
+
+    /// Names a word that only a shell would interpret. The program gets it as text, and may succeed with it.
+    #[must_use]
+    pub fn shell_syntax(&self) -> Option<String> {
+        self.operator_warning().or_else(|| self.variable_warning())
     }
 
     fn retry_warning(&self) -> Option<&'static str> {
@@ -55,15 +60,17 @@ impl JobRequest {
     }
 
     /// No shell reads a command, so its words are neither split nor interpreted.
-    fn command_warning(&self) -> Option<String> {
-        let (program, arguments) = self.command.split_first()?;
+    fn program_warning(&self) -> Option<String> {
+        let program = self.command.first()?;
         // A path may have spaces, but hardly in a first component that is not a directory.
         let is_line = program.split('/').next().is_some_and(|first| first.contains(char::is_whitespace));
-        if is_line || program.contains(" -") {
-            return Some(format!(
-                "{program:?} is taken as the name of a program; list its words one by one, or use {SHELL}"
-            ));
-        }
+        (is_line || program.contains(" -")).then(|| {
+            format!("{program:?} is taken as the name of a program; list its words one by one, or use {SHELL}")
+        })
+    }
+
+    fn operator_warning(&self) -> Option<String> {
+        let (program, arguments) = self.command.split_first()?;
         let operator = arguments.iter().find(|word| ["&&", "||", ">>", "2>&1"].contains(&word.as_str()))?;
         (program != "ssh")
             .then(|| format!("`{operator}` is passed to {program:?} as an argument; for a shell, use {SHELL}"))

@@ -55,7 +55,7 @@ pub(crate) async fn run(call: Call, session: &Session, output: &Output) -> Resul
     if call.no_wait {
         return submit_only(call, session, output).await.map_err(own_failure);
     }
-    see_through(prepare(call, session, output), PrintMode::Result, session, output).await
+    see_through(prepare(call, session, output), PrintMode::Result, false, session, output).await
 }
 
 async fn submit_only(call: Call, session: &Session, output: &Output) -> Result<Exit, Fault> {

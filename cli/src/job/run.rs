@@ -38,6 +38,9 @@ pub(crate) struct Run {
     /// Give the job no standard input
     #[arg(long)]
     no_stdin: bool,
+    /// Succeed even if the value of a secret was replaced with *** in output that goes to a file or pipe
+    #[arg(long)]
+    masked: bool,
     /// Program and its arguments
     #[arg(required_unless_present = "image", trailing_var_arg = true, value_name = "COMMAND")]
     command: Vec<String>,
@@ -62,7 +65,8 @@ pub(super) async fn run(arguments: Run, session: &Session, output: &Output) -> R
     if arguments.tty.tty().is_some() {
         return in_terminal(arguments, session, output).await.map_err(own_failure);
     }
-    see_through(prepare(arguments, session, output), PrintMode::Output, session, output).await
+    let refuses_masked = !arguments.masked && !output.on_screen();
+    see_through(prepare(arguments, session, output), PrintMode::Output, refuses_masked, session, output).await
 }
 
 async fn in_terminal(arguments: Run, session: &Session, output: &Output) -> Result<Exit, Fault> {
@@ -86,6 +90,7 @@ impl Run {
 pub(super) async fn see_through(
     preparing: impl Future<Output = Result<(Connected, JobRequest), Fault>>,
     shows: PrintMode,
+    refuses_masked: bool,
     session: &Session,
     output: &Output,
 ) -> Result<Exit, Fault> {
@@ -98,7 +103,17 @@ pub(super) async fn see_through(
     // The id is generated before the submit, so that all later messages can name the job.
     let id = connected.client.draw_job_id();
     let directory = job.working_directory.clone();
-    let mut run = Running { client: &connected.client, id, is_shared: false, directory, shows, stop, session, output };
+    let mut run = Running {
+        client: &connected.client,
+        id,
+        is_shared: false,
+        directory,
+        shows,
+        refuses_masked,
+        stop,
+        session,
+        output,
+    };
     run.submit_and_follow(job, &connected).await.map_err(own_failure)
 }
 
@@ -121,6 +136,8 @@ struct Running<'a> {
     /// The working directory of the request. `None` is a new directory, which is deleted with its files.
     directory: Option<String>,
     shows: PrintMode,
+    /// R166: whether a program reads the output, and has not agreed to `***` in it.
+    refuses_masked: bool,
     stop: Stop,
     session: &'a Session,
     output: &'a Output,
@@ -220,6 +237,9 @@ impl Running<'_> {
         }
         if self.shows == PrintMode::Output {
             self.advise(job);
+        }
+        if self.refuses_masked && Exit::of_run(job) == Exit::OK {
+            job.check_unmasked("--masked").map_err(Error::from)?;
         }
         Ok(Exit::of_run(job))
     }

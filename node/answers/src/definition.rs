@@ -108,6 +108,7 @@ impl DefinitionAnswers {
             .check()
             .and_then(|()| definition.check_new())
             .map_err(|fault| refuse::mistake(attempt, &definition, fault))?;
+        warnings::check_meaning(attempt, &definition)?;
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
         self.check_overlays(&reading, &mut definition, drop_overlays)?;
         let name = &definition.name;

@@ -10,7 +10,7 @@ use quorla_tests::trial::{Trial, program, settings, with};
 use super::noticed::{applies, exits};
 
 #[tokio::test]
-async fn a_definition_that_does_not_mean_what_it_says_gets_warnings() {
+async fn a_definition_that_does_not_mean_what_it_says_is_refused_or_gets_warnings() {
     let trial = Trial::start(settings(1)).await;
     let shell = Shell::of(&trial);
     let odd = "name = 'odd'\non.schedule = '*/90 * * * *'\ncommand = ['echo hi']";
@@ -21,11 +21,13 @@ async fn a_definition_that_does_not_mean_what_it_says_gets_warnings() {
         { name = 'b', command = ['true'], when = 'failure', if = { step = 'a', contains = 'error' } },\n\
         { name = 'c', command = ['true'], if = { step = 'a', field = '.rows[0]', equals = 1 } },\n\
         { name = 'd', command = ['true'], if = { step = 'a', equals = 'yes ' } }]";
-    applies(&shell, 0, steps, &[]).await.has(&[
+    applies(&shell, 2, steps, &[]).await.has(&[
         "step b: it never runs",
         "step c: the `field`",
         "never equals \"yes \"",
     ]);
+    let day = "name = 'day'\ncommand = ['echo', '$QUORLA_DUE_DATE']";
+    applies(&shell, 2, day, &[]).await.has(&["$QUORLA_DUE_DATE is not replaced"]);
     let typo = "name = 'typo'\non.every = '1h'\nfunction = 'absent'";
     applies(&shell, 0, typo, &[]).await.has(&["no worker offers the function absent", "`queue_timeout`"]);
     let port = "name = 'port'\ncommand = ['gunicorn', '-b', '127.0.0.1:$PORT']\ninstances = 0";

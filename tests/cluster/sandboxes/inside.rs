@@ -75,7 +75,7 @@ pub(super) async fn a_stopped_program_gets_its_signal_and_its_grace(site: &Site)
 pub(super) async fn files_secrets_limits_and_the_cache_work(site: &Site) {
     site.write("data.txt", "seven\n");
     let script = r#"printf hunter2hunter2 | quorla secret set db >/dev/null
-        echo piped | quorla job run --sandbox --files data.txt --save out --secret DB=db --open-file-limit 19 -- sh -c '
+        echo piped | quorla job run --sandbox --files data.txt --save out --masked --secret DB=db --open-file-limit 19 -- sh -c '
             cat data.txt /dev/stdin > out; echo "$DB ${#DB} $(ulimit -n) $(whoami)"; touch "$XDG_CACHE_HOME/planted"'
         quorla file get last out --to -"#;
     assert_eq!(site.prints(script).await, "*** 14 19 quorla\nseven\npiped");

@@ -12,7 +12,9 @@ async fn a_secret_is_masked_as_shells_urls_and_base64_spell_it() {
     let shell = Shell::of(&trial);
     assert!(!run(&shell, &["secret", "set", "key"], "it's-Secret/123").await.stderr.contains("short"));
     let script = r#"set -x; : "$KEY"; set +x; echo "$KEY" | base64; echo "db://u:${KEY//\//%2F}@host""#;
-    let printed = shell.exits(0, &["job", "run", "--secret", "KEY=key", "--", "bash", "-c", script]).await;
+    let job = ["--secret", "KEY=key", "--", "bash", "-c", script];
+    shell.exits(125, &[&["job", "run"][..], &job[..]].concat()).await.has(&["was replaced with ***", "--masked"]);
+    let printed = shell.exits(0, &[&["job", "run", "--masked"][..], &job[..]].concat()).await;
     printed.has(&["+ : '***'\n", "***\ndb://u:***@host\n"]);
     trial.stop().await;
 }

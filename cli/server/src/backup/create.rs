@@ -30,20 +30,29 @@ pub(crate) struct Create {
     /// With --keep: also keep the first backup of each of this many days
     #[arg(long, value_name = "DAYS", requires = "keep", value_parser = between::<u32>(0, 3_660))]
     keep_daily: Option<u32>,
+    /// Back up an encrypted cluster without --key, so that its files and output are readable in TARGET
+    #[arg(long, conflicts_with = "key")]
+    plain: bool,
+    /// Succeed, and remove older backups, even if this one lacks file sets that the cluster has lost
+    #[arg(long)]
+    partial: bool,
 }
 
 pub(super) async fn run(create: Create, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let vault = create.place.make(output)?;
     let since = Stopwatch::start();
     let client = session.connect().await?.client;
-    if create.place.key.is_none() && client.status().await?.encryption_key.is_some() {
-        output
-            .say("warning: the cluster is encrypted, but without --key this backup has its files and output in plain");
+    if create.place.key.is_none() && !create.plain && client.status().await?.encryption_key.is_some() {
+        let message =
+            "make a backup: the cluster is encrypted, and without a key its files and output would be readable";
+        return Err(Fault::usage(message).hint("Add --key FILE. If the target protects them itself, add --plain."));
     }
     let copy = RemoteCopy::take(client).await?;
     let Created { backup, bytes_sent, sets_lost, replaces_archived } =
         vault.create(&copy, SystemClock.wall_ms()).await.map_err(fault)?;
-    let Pruned { removed, unreadable } = match create.keep {
+    // An older backup may have the last copy of a lost set.
+    let is_accepted = sets_lost.is_empty() || create.partial;
+    let Pruned { removed, unreadable } = match create.keep.filter(|_| is_accepted) {
         Some(newest) => vault
             .prune(&backup, BackupRetention { newest, days: create.keep_daily.unwrap_or(0) })
             .await
@@ -69,5 +78,8 @@ pub(super) async fn run(create: Create, session: &Session, output: &Output) -> R
     unreadable.iter().for_each(|error| {
         output.say(format!("old pieces were kept, because a backup that can't be read may need them: {error}"))
     });
-    printed(output, &Document { json, table, ids: vec![backup.name] }, Exit::OK)
+    if !is_accepted {
+        output.say("quorla: the backup is incomplete, so older ones are kept; to accept it, add --partial");
+    }
+    printed(output, &Document { json, table, ids: vec![backup.name] }, if is_accepted { Exit::OK } else { Exit::OTHER })
 }

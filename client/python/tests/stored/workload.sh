@@ -95,7 +95,7 @@ version_1() {
 
 version_2() {
     echo not-a-real-password | quorla secret set db
-    run --secret DB=db -- sh -c 'echo $DB'
+    ends "$(submit --secret DB=db -- sh -c 'echo $DB')"
     fails run --attempts 2 --backoff 100ms --retry-on 75 --attempt-timeout 200ms -- sleep 100
     job=$(submit -- false)
     submit --wait --after "$job:failure" -- true

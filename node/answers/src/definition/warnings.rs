@@ -1,8 +1,11 @@
-//! Warnings about a valid definition that will not work, or will not do what it seems to.
+//! Mistakes in a valid definition. Those with which a run could succeed wrongly are refused, and the others get a warning.
 
 use std::collections::BTreeSet;
 
-use quorla_api::{Definition, DefinitionStep, JobRequest, PLACEHOLDER, Restart, ResultTest, TeamId, Trigger, When};
+use quorla_api::{
+    Definition, DefinitionStep, ErrorBody, ErrorCode, JobRequest, PLACEHOLDER, Restart, ResultTest, TeamId, Trigger,
+    When,
+};
 use quorla_ledger::{Ledger, ids::Principal, service::Watched, units::Millis};
 
 use crate::{
@@ -48,6 +51,27 @@ impl DefinitionAnswers {
     }
 }
 
+/// R176: refuses a new version whose runs would succeed without doing what it says. Stored versions only get the warning.
+pub(super) fn check_meaning(attempt: &str, definition: &Definition) -> ApiResult<()> {
+    let of_steps = definition.steps.iter().zip(definition.awaited()).filter_map(|(step, awaited)| {
+        let mistake = step.job.shell_syntax().or_else(|| step_mistake(step, awaited.len()))?;
+        Some(format!("step {}: {mistake}", step.name))
+    });
+    let mistakes: Vec<String> = definition.job.shell_syntax().into_iter().chain(of_steps).collect();
+    if mistakes.is_empty() {
+        return Ok(());
+    }
+    Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: {}", mistakes.join(". "))))
+}
+
+/// Why a step never runs, or runs without its items. `awaited` counts the steps that it waits for.
+fn step_mistake(step: &DefinitionStep, awaited: usize) -> Option<String> {
+    if step.when == When::Failure && awaited == 0 {
+        return Some("it never runs, because it waits for no step that could fail".to_owned());
+    }
+    hopeless_condition(step, awaited).or_else(|| unused_item(step))
+}
+
 /// The warnings that need no cluster.
 fn of_content(definition: &Definition) -> Vec<String> {
     let schedule = definition.on.as_ref().and_then(Trigger::schedule);
@@ -73,10 +97,7 @@ fn of_content(definition: &Definition) -> Vec<String> {
         );
     }
     for (step, awaited) in definition.steps.iter().zip(definition.awaited()) {
-        let never = (step.when == When::Failure && awaited.is_empty())
-            .then(|| "it never runs, because it waits for no step that could fail".to_owned());
-        let own = step.job.warnings().into_iter().chain(never).chain(unused_item(step));
-        let own = own.chain(hopeless_condition(step, awaited.len()));
+        let own = step.job.warnings().into_iter().chain(step_mistake(step, awaited.len())).chain(equal_inputs(step));
         found.extend(own.map(|warning| format!("step {}: {warning}", step.name)));
     }
     found
@@ -105,12 +126,15 @@ fn hopeless_condition(step: &DefinitionStep, awaited: usize) -> Option<String> {
     }
 }
 
-/// A command finds its index in a variable too, but not its item. A function has only its input.
+/// A command finds its index in a variable too, but not its item.
 fn unused_item(step: &DefinitionStep) -> Option<String> {
     let has_items = step.tasks_from.is_some() || !step.items.is_empty();
-    if has_items && step.job.function.is_none() && !step.job.command.iter().any(|word| word.contains(PLACEHOLDER)) {
-        return Some(format!("its `command` has no {PLACEHOLDER}, so its tasks don't get their items"));
-    }
+    (has_items && step.job.function.is_none() && !step.job.command.iter().any(|word| word.contains(PLACEHOLDER)))
+        .then(|| format!("its `command` has no {PLACEHOLDER}, so its tasks don't get their items"))
+}
+
+/// Equal calls can be meant, as for several samples of one prompt.
+fn equal_inputs(step: &DefinitionStep) -> Option<String> {
     let input = String::from_utf8_lossy(step.job.stdin.as_bytes());
     let is_unused =
         step.indices().is_some() && step.job.function.is_some() && !input.is_empty() && !input.contains(PLACEHOLDER);

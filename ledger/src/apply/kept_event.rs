@@ -128,7 +128,7 @@ impl<R: Records> Transaction<'_, R> {
                 replayed.handled.push(event.number);
                 continue;
             }
-            let number = Some(event.number).filter(|_| !self.replays_before(EVENT_RUNS_COUNTED));
+            let number = (!self.replays_before(EVENT_RUNS_COUNTED)).then_some(event.number);
             let run = self.new_run_of_event(&record, &event.topic, number, self.kept_input(request.team, &event));
             match self.start(run, seed) {
                 Ok(job) => replayed.runs.push(ReplayedEvent { number: event.number, job_id: Some(job) }),

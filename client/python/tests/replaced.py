@@ -28,9 +28,9 @@ def life(_: None, job: quorla.Job) -> str:
 
 
 @worker.function
-def waits(_: None, job: quorla.Job) -> str:
+def waits(gate: str | None, job: quorla.Job) -> str:
     Path(job.id).touch()
-    while not Path("go").exists():
+    while not Path(gate or "go").exists():
         time.sleep(0.02)
     return LIFE
 

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from cluster import PATIENCE, Cluster
 from node import Answer, Node
-from working import working
+from working import eventually, working
 
 import quorla
 import quorla.testing
@@ -214,6 +214,9 @@ async def last(card, job):
     worker.stop()
     raise KeyError(card)
 
+with quorla.with_context(request_id="7f3a"):
+    print(sentry_sdk.get_traceparent(), flush=True)
+    quorla.Client.from_env().submit(quorla.call(pay, "visa", name="traced"))
 worker.run()
 """
 
@@ -222,11 +225,13 @@ def test_sentry_gets_each_error_with_its_traceback(cluster: Cluster, client: quo
     (tmp_path / "shop.py").write_text(WITH_SENTRY)
     with Node(lambda _: Answer({})) as sentry:
         command = [sys.executable, "shop.py", sentry.url.replace("//", "//key@") + "/1"]
-        with subprocess.Popen(command, env=cluster.environment(), cwd=tmp_path) as worker:
+        with subprocess.Popen(command, env=cluster.environment(), cwd=tmp_path, stdout=subprocess.PIPE) as worker:
             try:
-                calls = [quorla.call("pay", "visa"), quorla.call("last", "amex")]
-                jobs = [client.wait(client.submit(call), PATIENCE)["id"] for call in calls]
-                assert worker.wait(PATIENCE) == 0
+                eventually(lambda: [*client.list(name="traced")])
+                jobs = [client.wait(next(client.list(name="traced"))["id"], PATIENCE)["id"]]
+                jobs.append(client.wait(client.submit(quorla.call("last", "amex")), PATIENCE)["id"])
+                trace = worker.communicate(timeout=PATIENCE)[0].decode().partition("-")[0]
+                assert worker.returncode == 0
             finally:
                 worker.kill()
     items = [json.loads(line) for asked in sentry.asked for line in gzip.decompress(asked.body).splitlines()]
@@ -235,8 +240,9 @@ def test_sentry_gets_each_error_with_its_traceback(cluster: Cluster, client: quo
     assert [error["type"] for error in errors] == ["ValueError", "KeyError"]
     assert [error["stacktrace"]["frames"][-1]["function"] for error in errors] == ["pay", "last"]
     assert [event["contexts"]["quorla"]["job"] for event in events] == jobs
+    assert [event["contexts"]["trace"]["trace_id"] == trace for event in events] == [True, False]
     assert [event["tags"] for event in events] == [
-        {"quorla.function": "pay", "visa": "seen"},
+        {"quorla.function": "pay", "visa": "seen", "request_id": "7f3a"},
         {"quorla.function": "last"},
     ]
 

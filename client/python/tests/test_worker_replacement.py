@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 from cluster import PATIENCE, Cluster
-from working import eventually, working
+from working import eventually
 
 import quorla
 from quorla import program
@@ -123,19 +123,36 @@ def test_a_service_takes_calls_if_no_second_process_can_start(
         ended(worker)
 
 
-def test_a_program_is_not_run_again_by_default(cluster: Cluster, client: quorla.Client, tmp_path: Path) -> None:
-    with started(cluster, tmp_path, memory_max="1MiB") as worker:
-        first = client.call("life", timeout=PATIENCE)
-        job = begun(client, tmp_path, "waits")
-        client.cancel(job)
-        assert "`memory_max` has no effect here" in logged(worker, "memory_max")
-        assert "`processes=1`" in logged(worker, "still runs after its grace period")
-        assert client.call("life", timeout=PATIENCE) == first
+def test_by_default_a_hung_call_ends_the_program_after_the_other_calls(
+    cluster: Cluster, client: quorla.Client, tmp_path: Path
+) -> None:
+    with started(cluster, tmp_path) as worker:
+        other = begun(client, tmp_path, "waits")
+        hung = begun(client, tmp_path, "hangs", "in a thread")
+        client.cancel(hung)
+        assert "this program ends after its other calls" in logged(worker, "still runs after its grace period")
+        eventually(lambda: not open_pids(client))
+        assert client.info(hung)["state"] == "stopping"
         (tmp_path / "go").touch()
-        assert client.wait(job, PATIENCE)["state"] == "cancelled"
-        assert client.call("life", timeout=PATIENCE) == first
-        worker.terminate()
-        ended(worker)
+        ended(worker, 75)
+        assert client.info(other)["state"] == "succeeded"
+        assert client.wait(hung, PATIENCE)["state"] == "cancelled"
+
+
+def test_a_program_continues_if_its_hung_call_returns_first(
+    cluster: Cluster, client: quorla.Client, tmp_path: Path
+) -> None:
+    with started(cluster, tmp_path) as worker:
+        other = begun(client, tmp_path, "waits")
+        slow = begun(client, tmp_path, "waits", "late")
+        client.cancel(slow)
+        eventually(lambda: not open_pids(client))
+        (tmp_path / "late").touch()
+        assert client.wait(slow, PATIENCE)["state"] == "cancelled"
+        (tmp_path / "go").touch()
+        assert client.call("life", timeout=PATIENCE) == client.result(other, timeout=PATIENCE)
+        client.cancel(begun(client, tmp_path, "blocks"))
+        assert "is blocked, and is killed" in ended(worker, -signal.SIGKILL)
 
 
 @pytest.mark.parametrize(("function", "value"), [("hangs", "with the lock"), ("blocks", None)])
@@ -193,13 +210,12 @@ def test_a_worker_whose_processes_are_refused_raises_that(cluster: Cluster, tmp_
         assert ended(worker, 1).count("quorla.errors.Refused") == 1
 
 
-def test_a_worker_inside_a_test_stays_in_its_process(client: quorla.Client, caplog: pytest.LogCaptureFixture) -> None:
+def test_options_that_would_have_no_effect_are_refused() -> None:
     assert not program.is_main()
-    worker = quorla.Worker(client, processes=2)
-    worker.function("pid")(lambda _value, _job: os.getpid())
-    with working(worker, client):
-        assert client.call("pid", timeout=PATIENCE) == os.getpid()
-    assert "have no effect here" in caplog.text
+    with pytest.raises(RuntimeError, match="`processes` needs `run` in the main thread"):
+        quorla.Worker(processes=2).run()
+    with pytest.raises(RuntimeError, match="`memory_max` needs the option `processes`"):
+        quorla.Worker(memory_max="1GiB").run()
 
 
 RESTARTS = """

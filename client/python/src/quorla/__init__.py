@@ -2,6 +2,7 @@
 
 from quorla.async_client import AsyncClient
 from quorla.async_job import AsyncJob
+from quorla.carried import current_context, with_context
 from quorla.client import Client
 from quorla.errors import (
     BudgetExceeded,
@@ -73,6 +74,8 @@ __all__ = [
     "Waits",
     "Worker",
     "call",
+    "current_context",
     "job",
     "to_bytes",
+    "with_context",
 ]

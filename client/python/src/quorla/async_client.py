@@ -17,7 +17,7 @@ from secrets import token_hex
 from typing import TYPE_CHECKING, Any, NamedTuple, overload
 from urllib.parse import quote, urlencode
 
-from quorla import batch, jobs, results, values
+from quorla import batch, carried, jobs, results, values
 from quorla.administration import filter_query, path_of
 from quorla.amounts import Duration, to_seconds
 from quorla.erasures import Erasures
@@ -108,10 +108,24 @@ class AsyncClient(Erasures, AsyncFileMethods):
             told = await self.ask("POST", f"/v1/jobs{query}", request, key=key)
         if "job_id" not in told:
             return _Submitted(JobId.of(told["id"], existing=False), told if told["state"] in ENDED else None)
-        # A key that was generated here can only refer to this very submit.
-        return _Submitted(JobId.of(told["job_id"], existing=told["existing"] and key is not None), None)
+        existing = told["existing"] and (key is not None or await self._is_dropped(request, told["job_id"]))
+        return _Submitted(JobId.of(told["job_id"], existing=existing), None)
+
+    async def _is_dropped(self, request: JobRequest, job: str) -> bool:
+        """For a job that has existed, without a key of the caller. Unless it is unique, that was this very submit."""
+        if request.get("unique") is not None or not request.get("function"):
+            return bool(request.get("unique"))
+        try:
+            return await self._is_unique(job)
+        except QuorlaError:
+            return True  # The submit has succeeded.
+
+    async def _is_unique(self, job: str) -> bool:
+        view = await self.ask("GET", _path(job), within=INTERRUPTED_MAX, patience=INTERRUPTED_MAX)
+        return bool((view.get("terms") or {}).get("unique"))
 
     def _submitting(self, requests: builtins.list[JobRequest]) -> Around:
+        requests[:] = map(carried.with_current_context, requests)
         if self.transport.middleware:
             # The caller's dictionaries stay as they are.
             requests[:] = [copy.deepcopy(request) for request in requests]
@@ -121,7 +135,11 @@ class AsyncClient(Erasures, AsyncFileMethods):
         """Submits many jobs. Returns for each, in order, its id or the error that `submit` would raise."""
         requests = [await results.attached(self.link, jobs.request(job)) for job in many]
         with self._submitting(requests):
-            return await self.link.offload(batch.submit, self.transport, requests)
+            outcomes = await self.link.offload(batch.submit, self.transport, requests)
+        for request, job in zip(requests, outcomes):
+            if isinstance(job, JobId) and job.existing and "idempotency_key" not in request:
+                job.existing = await self._is_dropped(request, job)
+        return outcomes
 
     async def submit_graph(
         self, many: Iterable[JobRequest], *, idempotency_key: str | None = None
@@ -321,6 +339,9 @@ class AsyncClient(Erasures, AsyncFileMethods):
 
     async def _cancel_interrupted(self, job: str) -> None:
         try:
+            # Other callers may have been given this job in place of their own.
+            if await self._is_unique(job):
+                return
             reason = {"reason": "its caller was interrupted"}
             await self.ask("POST", f"{_path(job)}/cancel", reason, within=INTERRUPTED_MAX, patience=INTERRUPTED_MAX)
         except QuorlaError as error:

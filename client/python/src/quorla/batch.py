@@ -25,8 +25,6 @@ Outcome = Union[JobId, QuorlaError]
 
 class _Line(NamedTuple):
     text: bytes
-    is_named: bool
-    """Whether the caller chose its idempotency key. A generated key can't refer to another job."""
     key: tuple[str, str] | None
     """Its queue and key. A workspace is one key in all queues."""
 
@@ -57,7 +55,7 @@ def _submit(transport: Transport, lines: list[_Line], held: set[tuple[str, str]]
         for at, told in zip(left, answer.data.splitlines()):
             said = json.loads(told)
             if "job_id" in said:
-                outcomes[at] = JobId.of(said["job_id"], existing=said["existing"] and lines[at].is_named)
+                outcomes[at] = JobId.of(said["job_id"], existing=said["existing"])
                 continue
             missed = Missed.of_problem(said["status"], said)
             try:
@@ -96,7 +94,7 @@ def _requests(jobs: list[dict[str, Any]]) -> Iterator[list[_Line]]:
         key = (str(job.get("queue", "default")), str(job["key"])) if job.get("key") else None
         if job.get("workspace"):
             key = ("", str(job["workspace"]))
-        lines.append(_Line(text, "idempotency_key" in job, key))
+        lines.append(_Line(text, key))
         size += len(text)
     if lines:
         yield lines

@@ -148,7 +148,8 @@ class Calls:
         if held.counts(now):
             self._report(held, outcome, now - held.since, printed, more)
         else:
-            self._report(held, GIVEN_UP, now - held.since, printed)
+            progress = {name: value for name, value in (more or {}).items() if name == "progress"}
+            self._report(held, GIVEN_UP, now - held.since, printed, progress)
 
     def close(self, now: float, within: float) -> None:
         """Starts no more calls, and gives the running ones this many seconds."""
@@ -187,6 +188,11 @@ class Calls:
     def hung(self, now: float) -> list[str]:
         """The jobs that still run after their grace period."""
         return [held.call["job"] for held in self._running.values() if now >= held.overdue]
+
+    def needs_new_process(self, now: float) -> bool:
+        """Whether a call has outlived a timeout or a cancel, or hung calls have all slots."""
+        hung = [held for held in self._running.values() if now >= held.overdue]
+        return len(hung) >= self._slots or any(held.is_ordered for held in hung)
 
     def has_only_hung(self, now: float) -> bool:
         """Whether nothing is left but such calls."""

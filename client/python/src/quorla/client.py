@@ -74,7 +74,8 @@ class Client(Connected, FileMethods):
         self, function: Called, value: Any = None, *, version: str | None = None, **options: Unpack[jobs.Options]
     ) -> Any:
         """Calls a function of a worker with this value, and returns its result. Raises JobNotSucceeded if there is
-        none. While no worker takes the call, it waits, and logs the reason to the logger `quorla`. Ctrl-C cancels it.
+        none. While no worker takes the call, it waits, and logs the reason to the logger `quorla`. Ctrl-C cancels it,
+        unless it is unique.
 
         As in `quorla call`, `timeout` is how long the caller waits: it then raises WaitTimedOut, and the job continues.
         `attempt_timeout` and `job_timeout` limit the job.

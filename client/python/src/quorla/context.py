@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextvars import ContextVar
 from datetime import datetime, timezone, tzinfo
 from functools import cached_property, partial
+from types import MappingProxyType
 from typing import Any, Callable, NoReturn
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
@@ -74,6 +75,8 @@ class Steps:
         """When its time is up, in milliseconds since 1970."""
         self.traceparent: str | None = call.get("traceparent")
         """The span of this attempt, as in W3C's header. With OpenTelemetry, it is the current span already."""
+        self.context: Mapping[str, str] = MappingProxyType(dict(call.get("context") or {}))
+        """What has travelled with it from its caller, such as the id of a request. Its steps inherit that."""
         self._call = call
         self._origin = call.get("origin") or {}
         self._memory = Memory(call.get("key"), call.get("state"))
@@ -156,7 +159,7 @@ class Steps:
 
     def progress(self, share: float | str | None = None, message: str = "") -> None:
         """Reports progress: the fraction that is done, from 0 to 1, a message, or both. Only the last report of each
-        second is sent.
+        second is sent, and the very last one.
         """
         if isinstance(share, str):
             message = share

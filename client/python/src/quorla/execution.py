@@ -9,7 +9,7 @@ import threading
 from functools import partial
 from typing import Any
 
-from quorla import failures, values
+from quorla import carried, failures, values
 from quorla.async_job import AsyncJob
 from quorla.calls import GIVEN_UP
 from quorla.context import Say
@@ -36,11 +36,20 @@ log = logging.getLogger("quorla")
 class Execution:
     """One call of a function. It needs a running event loop."""
 
-    def __init__(self, offer: Offer, call: dict[str, Any], link: Link, say: Say, send: Send | None) -> None:
+    def __init__(self, offer: Offer, call: dict[str, Any], link: Link, tell: Say, send: Send | None) -> None:
         self._offer = offer
         self._call = call
         self._link = link
         self._writes = Writes(call, send)
+        # The job must not refer back to this object: cycles cost a worker time.
+        said: dict[str, Any] = {}
+        self.said = said
+        """The fields that its end has, whatever the outcome: the last progress."""
+
+        def say(report: dict[str, Any]) -> None:
+            said["progress"] = report["progress"]
+            tell(report)
+
         self._job = AsyncJob(call, say, link, self._writes) if offer.is_async else Job(call, say, link, self._writes)
         self._waiting = self._job._runner.waiting
         self._has_returned = False
@@ -85,6 +94,7 @@ class Execution:
 
     async def _run(self) -> End:
         call, job = self._call, self._job
+        carried.current.set(job.context)
         own_timers.set(None)
         if call.get("large_input"):
             given = await self._link.offload(large.read_input, self._link.store, call["large_input"])

@@ -48,16 +48,22 @@ _process = os.getpid()
 
 
 def is_main() -> bool:
-    """Whether this is the main thread of a program that can be started again."""
+    """Whether this is the main thread of a program, and not a part of a shell, a test or another program's pool."""
     multiprocessing = sys.modules.get("multiprocessing")
     return (
         os.name == "posix"
         and threading.current_thread() is threading.main_thread()
         and os.getpid() == _process
         and not (multiprocessing and multiprocessing.parent_process())
-        and not getattr(sys, "frozen", False)
         and not hasattr(sys, "ps1")  # An interactive shell sets it.
         and not {"pytest", "unittest"} & _packages_in_stack()
+    )
+
+
+def can_start_again() -> bool:
+    """Whether the command of this program is known, and runs a file."""
+    return (
+        not getattr(sys, "frozen", False)
         and bool(_arguments())
         and bool(sys.argv and os.path.isfile(os.path.join(_directory, sys.argv[0])))
     )
@@ -99,10 +105,10 @@ def restart(children: Iterable[int]) -> NoReturn:
     os.execve(sys.executable, _command(), {**_environment, CHILDREN_VARIABLE: " ".join(map(str, children))})
 
 
-def end_now() -> NoReturn:
+def end_now(code: int = 0) -> NoReturn:
     """Ends this process, without waiting for its threads."""
     _clean_up()
-    os._exit(0)
+    os._exit(code)
 
 
 def _command() -> list[str]:

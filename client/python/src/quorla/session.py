@@ -32,7 +32,8 @@ EMPTY_PAUSE = 0.05
 DRAIN_PAUSE = 0.01
 LAST_GRACE = 5.0
 """Seconds for functions that were asked to stop when the worker ends, and for the last reports."""
-KEEPS_SLOT = "it keeps its slot until it returns; to end it, use `processes=1` and `run` in a program of its own"
+KEEPS_SLOT = "it keeps its slot until it returns; only `run` in the main thread of a program can end it"
+ENDS_PROGRAM = "this program ends after its other calls; with `Worker(processes=1)`, a new process would take over"
 
 log = logging.getLogger("quorla")
 
@@ -46,6 +47,8 @@ class Replacement:
     whether some must still finish.
     """
     memory_max: int | None
+    is_exit: bool = False
+    """Whether the program just ends. It does not for a call that has only lost its lease, as on a laptop that slept."""
 
 
 class Session:
@@ -153,6 +156,10 @@ class Session:
         """Retires the process if a call is hung, or if it has grown too large."""
         hung = set(self._calls.hung(clock.now()))
         cure = "its process is replaced" if self._replacement else KEEPS_SLOT
+        is_due = bool(hung)
+        if hung and self._replacement and self._replacement.is_exit:
+            is_due = self._calls.needs_new_process(clock.now())
+            cure = ENDS_PROGRAM if is_due else "it keeps its slot until it returns"
         for job in hung - self._known_as_hung:
             log.warning("job %s: its function still runs after its grace period, so %s", job, cure)
         self._known_as_hung = hung
@@ -163,7 +170,7 @@ class Session:
         is_large = most is not None and not self._needs_replacement and _memory_bytes() > most
         if is_large:
             log.warning("process %d of the worker uses more than %d bytes, so it is replaced", os.getpid(), most)
-        self._needs_replacement |= bool(hung) or is_large
+        self._needs_replacement |= is_due or is_large
         if self._needs_replacement and self._replacement.may_retire(len(self._running) > len(hung)):
             self.retire()
 
@@ -235,7 +242,7 @@ class Session:
         end = await execution.run()
         if not execution.is_stopped:
             self._calls.spare(fence)
-        self._calls.end(fence, end.pop("outcome"), self._now(), execution.printed.told(), end)
+        self._calls.end(fence, end.pop("outcome"), self._now(), execution.printed.told(), {**end, **execution.said})
         del self._running[fence]
         self._words.pop(fence, None)
         self._look()

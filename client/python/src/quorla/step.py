@@ -127,9 +127,10 @@ class Step:
     def _content(self) -> str:
         terms, job = self.terms, self.terms.get("job", {})
         known: Any = [job.get(part) for part in ("command", "stdin", "key")] if self.has_files else terms
-        if "not_before_ms" in job and not self.has_files:
-            # A delay becomes another time in each attempt.
-            known = {**terms, "job": {**job, "not_before_ms": None}}
+        if not self.has_files and job.keys() & {"not_before_ms", "context"}:
+            # A delay becomes another time in each attempt, and the context may differ too (R173).
+            fixed = {name: None if name == "not_before_ms" else job[name] for name in job if name != "context"}
+            known = {**terms, "job": fixed}
         return digest(to_json(known))
 
     @classmethod

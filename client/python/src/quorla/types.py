@@ -14,6 +14,8 @@ from quorla.payload import Payload
 class JobView(TypedDict):
     """A job in full."""
 
+    progress: Progress | None
+    """The last progress that it has reported."""
     attempts: list[AttemptView]
     """The latest attempts, oldest first."""
     attempts_total: int

@@ -13,7 +13,7 @@ class JobId(str):
     """The id of a job or an array, which is text."""
 
     existing: bool = False
-    """Whether the caller's idempotency key led to a job that was accepted before."""
+    """Whether the caller's idempotency key, or `unique`, led to a job that was accepted before."""
 
     @classmethod
     def of(cls, text: str, *, existing: bool) -> JobId:

@@ -12,6 +12,7 @@ import threading
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
 
 from quorla import django, options, program, sentry, traces
@@ -39,6 +40,7 @@ DRAIN = 30.0
 LAST_REPORTS = 2.0
 """Seconds of a job's grace period that are kept for giving up the calls that did not finish."""
 TASKS_END_WITHIN = 1.0
+HUNG_EXIT_CODE = 75
 
 F = TypeVar("F", bound=Callable[[Any, Any], Any])
 
@@ -196,19 +198,27 @@ class Worker:
         and run again elsewhere. A second signal ends the program at once. Raises the error if the cluster refuses the
         worker.
 
-        In a service of Quorla without `processes`, it restarts the program after a hung call, or above `memory_max`.
+        Without `processes`, a call that outlives its timeout or cancel ends the program with code 75, once the other
+        calls have ended. In a service of Quorla, the program restarts instead, and also above `memory_max`.
         """
         seconds = _drain(drain)
         is_main = program.is_main() and running_loop() is None
-        if is_main and (connection := program.take_socket()):
+        can_restart = is_main and program.can_start_again()
+        if can_restart and (connection := program.take_socket()):
             self._run_child(connection, seconds)
-        elif is_main and self._processes:
+        elif can_restart and self._processes:
             self._run_supervisor(self._processes, seconds)
-        elif is_main and os.environ.get("QUORLA_SERVICE") and not program.has_other_threads():
+        elif can_restart and os.environ.get("QUORLA_SERVICE") and not program.has_other_threads():
             # A service must survive restarts anyway. Any other program might repeat an effect.
             self._run_first_process(seconds)
+        elif is_main:
+            self._check_one_process()
+            with signals_to(self.stop):
+                session = self._run_loop(seconds, Replacement(lambda _has_calls: True, None, is_exit=True))
+            if session.is_retired:
+                program.end_now(HUNG_EXIT_CODE)
         else:
-            self._warn_of_one_process()
+            self._check_one_process()
             with signals_to(self.stop):
                 if running_loop() is None:
                     self._run_loop(seconds, None)
@@ -221,7 +231,7 @@ class Worker:
         """As `run`, on the running event loop, which functions can then share with the rest of the program. It handles
         no signals: call `stop` to let calls finish, or cancel it to stop them at once.
         """
-        self._warn_of_one_process()
+        self._check_one_process()
         await self._serve(_drain(drain), None)
 
     def stop(self) -> None:
@@ -246,11 +256,14 @@ class Worker:
             with suppress(RuntimeError):  # It has ended meanwhile.
                 loop.call_soon_threadsafe(order, session)
 
-    def _warn_of_one_process(self) -> None:
+    def _check_one_process(self) -> None:
         if self._processes:
-            log.warning("`processes` and `memory_max` have no effect here: they need `run` in a program of its own")
-        elif self._memory_max:
-            log.warning("`memory_max` has no effect here: it needs `processes`, and `run` in a program of its own")
+            raise RuntimeError(
+                "run the worker: `processes` needs `run` in the main thread of a program that is a file. "
+                "In a test, pass the worker to a cluster of quorla.testing."
+            )
+        if self._memory_max:
+            raise RuntimeError("run the worker: `memory_max` needs the option `processes`, such as `processes=1`")
 
     def _run_supervisor(self, processes: int, drain: float) -> None:
         """Runs the calls only in child processes."""
@@ -325,14 +338,20 @@ class Worker:
         scheduled = [offer.name for key, offer in self.offers.items() if offer.schedule and key == offer.name]
         if scheduled and not os.environ.get("QUORLA_SERVICE"):
             log.warning("the schedules of %s take effect only if this worker runs as a service", ", ".join(scheduled))
-        session = Session(link, {**self._opening, "name": name}, self.offers, replacement)
+        new_session = partial(Session, link, {**self._opening, "name": name}, self.offers, replacement)
+        session = new_session()
         if self._supervisor_link:
             self._supervisor_link.say("started")
         self._running = asyncio.get_running_loop(), session
         try:
-            if not (self._is_stopping or self._is_retiring):
+            while not (self._is_stopping or self._is_retiring):
                 with capturing:
                     await session.run(drain)
+                if not (replacement and replacement.is_exit and session.is_retired) or session.has_calls:
+                    break
+                log.warning("the hung calls of the worker %s have returned, so it takes calls again", name)
+                session = new_session()
+                self._running = asyncio.get_running_loop(), session
         finally:
             self._running = None
             self._is_stopping = False

@@ -74,6 +74,9 @@ class Attempts:
             written.extend(to_bytes(write["bytes"]))
             return True
 
+        def say(report: Json) -> None:
+            job.progress = report["progress"]
+
         params = job.recording.recorded.get("params", {}) if job.recording else self._params
         # The result of a recording is compared in the form in which it was recorded.
         was_large = job.recording and job.recording.recorded.get("large_result")
@@ -91,9 +94,9 @@ class Attempts:
             "exported_steps": job.recording.recorded["steps"] if job.recording else (),
             "value_limits": {"total_bytes_max": VALUE_BYTES_MAX, "result_bytes_max": result_max},
             "origin": None if job.parent else {"params": params},
-            **{name: job.request.get(name) for name in ("key", "files", "large_input")},
+            **{name: job.request.get(name) for name in ("key", "files", "large_input", "context")},
         }
-        return Execution(self._offer(job.request["function"], self._fake(job)), call, self.link, lambda _: None, send)
+        return Execution(self._offer(job.request["function"], self._fake(job)), call, self.link, say, send)
 
     async def local_fake(self, step: Record) -> Json | None:
         """The end of a `job.step`, if the test has faked it."""

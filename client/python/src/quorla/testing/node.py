@@ -55,9 +55,17 @@ class Node:
         offer = offer_called(self.attempts.offers, request.get("function"))
         return Record(requests.completed(request, offer.defaults if offer else {}, parent), self.now, parent, kind)
 
+    def submit(self, job: Record) -> Json:
+        """Accepts a job, unless it is unique, and an equal one waits or runs (R172)."""
+        key = requests.unique_key(job)
+        holders = (it for it in self._live if it.unique_key == key and (not it.outcome or it.end.get("continues")))
+        holder = next(holders, None) if key else None
+        return {"job_id": (holder or self.accept(job)).id, "existing": holder is not None}
+
     def accept(self, job: Record, *, is_repeat: bool = False) -> Record:
         """Accepts a job. A retry and a continuation are repeats, and replace no job."""
         request = job.request
+        job.unique_key = job.unique_key or requests.unique_key(job)
         requests.note_step_inputs(job)
         if not job.recording:
             request["files"] = [self.attempts.sets.pinned(layer) for layer in request.get("files", ())]
@@ -396,9 +404,9 @@ class Node:
         if job.end.get("continues"):
             self._continuations += 1
             request = {**job.request, "stdin": job.end["outcome"]["done"], "large_input": None}
-            job.links["continued_as"] = self.accept(
-                Record(request, self.now, budgeted=job.budgeted, received=job.received), is_repeat=True
-            ).id
+            successor = Record(request, self.now, budgeted=job.budgeted, received=job.received)
+            successor.unique_key = job.unique_key
+            job.links["continued_as"] = self.accept(successor, is_repeat=True).id
         elif job.cache_key and job.fence and "not_cached" not in job.links:
             self._cached[job.cache_key] = (job, self.now)
 

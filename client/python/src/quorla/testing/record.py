@@ -84,6 +84,8 @@ class Record:
     is_debounced: bool = False
     """Whether it replaces earlier jobs, and later ones replace it until it starts."""
     cache_key: str | None = None
+    unique_key: str | None = None
+    progress: Json | None = None
 
     fence: int = 0
     started: int = 0
@@ -262,6 +264,8 @@ class Record:
             "labels": self.request["labels"],
             "state": self.outcome if self.has_ended else "running" if self.stop else "queued",
             "phase": "asked" if self.is_asked else None,
+            "progress": self.progress,
+            "terms": {"unique": bool(self.unique_key), "context": self.request.get("context", {})},
             "steps": len(self.slots),
             "reason": self.reason,
             "attempts_total": int(self.fence > 0),

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable
 from typing import Any
 
-from quorla import types
+from quorla import carried, types
 from quorla.files.references import KEY
 from quorla.testing.record import CLEAN_UP, Json, Record, invalid, unsupported
 
@@ -22,7 +22,7 @@ _TERMS = ("command", "env", "secrets", "working_directory", "run_as", "constrain
 
 
 def completed(request: Json, defaults: Json, parent: Record | None) -> Json:
-    """The request with the defaults of its function, and the labels of the job above."""
+    """The request with the defaults of its function, and the labels and the context of the job above."""
     for name in request.keys() - _FIELDS - types.Options.__annotations__.keys():
         raise invalid(f"submit a job: there is no option `{name}`")
     for name in ("after", "tty"):
@@ -32,6 +32,12 @@ def completed(request: Json, defaults: Json, parent: Record | None) -> Json:
     whole = {**{name: value for name, value in defaults.items() if name != skipped}, **request}
     for group in ("retry", "timeouts", "labels"):
         whole[group] = {**defaults.get(group, {}), **request.get(group, {})}
+    if request.get("unique"):
+        if parent:
+            raise invalid("request a step: a step can't be unique; submit it as a job of its own")
+        whole.pop("debounce_ms", None)
+    whole["unique"] = bool(whole.get("unique")) and not (parent or _replaces(whole))
+    whole["context"] = {**(parent.request.get("context", {}) if parent else {}), **(request.get("context") or {})}
     if parent:
         whole["labels"] = {**parent.request["labels"], **whole["labels"]}
     if whole.get("restart") == "always":
@@ -92,6 +98,13 @@ def cache_key(job: Record) -> str:
     return repr({**identity(job), "input": given})
 
 
+def unique_key(job: Record) -> str | None:
+    """R172: equal for unique jobs of which only one may be live."""
+    if not job.request.get("unique"):
+        return None
+    return repr((job.request.get("queue", "default"), job.name, job.function, job.key or cache_key(job)))
+
+
 def note_step_inputs(step: Record) -> None:
     """R72: no result is cached above a step that reads what can change, unless the job has that secret itself."""
     if step.kind in CLEAN_UP:
@@ -111,12 +124,20 @@ def _secrets(job: Record) -> set[str]:
     return set((job.request.get("secrets") or {}).values())
 
 
+def _replaces(request: Json) -> bool:
+    return request.get("debounce_ms") is not None or bool(request.get("replace"))
+
+
 def _check(request: Json) -> None:
     attempts, key = request.get("retry", {}).get("attempts_max", 1), request.get("key")
     has_key = key or request.get("workspace")
     network = request.get("network", "host")
     is_listed = not isinstance(network, str) or bool({".", ":"} & set(network))
+    context = request.get("context") or {}
     faults = {
+        "a unique job can't have debounce or `replace`": request.get("unique") and _replaces(request),
+        "its context has texts with names": not all(name and isinstance(it, str) for name, it in context.items()),
+        f"its context has more than {carried.BYTES_MAX} bytes": carried.size(context) > carried.BYTES_MAX,
         f"attempts must be from 1 to {ATTEMPTS_MAX}": not 1 <= attempts <= ATTEMPTS_MAX,
         "with `restart: never`, it has only one attempt": attempts > 1 and request.get("restart") == "never",
         "debounce needs a key": request.get("debounce_ms") is not None and not has_key,

@@ -68,7 +68,7 @@ class MemoryLink(Link):
         if method != "POST" or noun not in ("jobs", "events"):
             raise unsupported(f"answer {method} {path}")
         if noun == "jobs":
-            self._answered[key] = {"job_id": self._node.accept(self._node.draft(asked)).id, "existing": False}
+            self._answered[key] = self._node.submit(self._node.draft(asked))
         else:
             query = dict(parse_qsl(path.partition("?")[2], keep_blank_values=True))
             self._answered[key] = self._node.publish({"name": name, "key": query.get("key")}, body or "null")

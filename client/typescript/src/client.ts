@@ -2,6 +2,7 @@
 
 import { type Changing, pairs, plain } from "./administration.js";
 import { type Duration, toMs } from "./amounts.js";
+import { withCurrentContext } from "./carried.js";
 import { Erasures } from "./erasures.js";
 import { JobNotSucceeded, log, NotNow, OutcomeUnknown, QuorlaError, Refused, WaitTimedOut } from "./errors.js";
 import { attached, type NewJob, resultText, warnOfChanges } from "./files/large.js";
@@ -192,7 +193,10 @@ export class Client extends Erasures {
     });
   }
 
-  /** Calls a function and returns its result. Aborting the signal cancels the job; after `timeout`, it continues. */
+  /**
+   * Calls a function and returns its result. Aborting the signal cancels the job, unless that is unique. After `timeout`,
+   * it continues.
+   */
   call<V = unknown, R = unknown>(
     called: Called<V, R>,
     ...rest: Arguments<NoInfer<V>, CallOptions & Abortable>
@@ -453,7 +457,7 @@ export class Client extends Erasures {
 
   #submitting<T>(given: api.JobRequest[], send: (...jobs: api.JobRequest[]) => Promise<T>): Promise<T> {
     // The caller's objects stay as they are.
-    const jobs = this.#middleware.length ? given.map((job) => structuredClone(job)) : given;
+    const jobs = given.map(withCurrentContext).map((job) => (this.#middleware.length ? structuredClone(job) : job));
     return around<[api.JobRequest[]], T>(this.#middleware, [jobs], () => send(...jobs));
   }
 
@@ -479,7 +483,9 @@ export class Client extends Erasures {
       const told = await submitted;
       // A call that existed before, with the caller's key, may belong to another program.
       if ("job_id" in told && told.existing && idempotencyKey) return;
-      await this.cancel("job_id" in told ? told.job_id : told.id, "its caller was interrupted");
+      const job = "job_id" in told ? await this.info(told.job_id) : told;
+      // Other callers may have been given a unique job in place of their own.
+      if (!job.terms?.unique) await this.cancel(job.id, "its caller was interrupted");
     } catch (error) {
       if (!(error instanceof QuorlaError && error.code === "job_has_ended"))
         log.warn(`an aborted call could not be cancelled: ${error}`);

@@ -22,7 +22,7 @@ export type Called<V = never, R = unknown> = Remote<V, R> | string;
 export type Arguments<V, O> = null extends V ? [value?: V, options?: O] : [value: V, options?: O];
 
 /** The options that a function can set for all of its calls. */
-export interface Defaults extends Pick<JobRequest, "queue" | "priority" | "restart" | "labels"> {
+export interface Defaults extends Pick<JobRequest, "queue" | "priority" | "restart" | "labels" | "unique"> {
   /** Attempts that may fail, 1 to 100. */
   attempts?: number;
   /** The delay before the second attempt. It doubles each time. */
@@ -120,6 +120,7 @@ const DEFAULTS: Record<keyof Defaults, true> = {
   priority: true,
   restart: true,
   labels: true,
+  unique: true,
   attempts: true,
   backoff: true,
   backoffMax: true,

@@ -41,6 +41,7 @@ export interface Platform {
   channel?(node: string, access: Access): Channel;
   /** The span of the function that is running. Empty if that has none, and undefined outside of a function. */
   traceparentOfCall?(): string | undefined;
+  currentContext?(): Readonly<Record<string, string>>;
   findDev?(): [url: string, token: string] | undefined;
   readLogin?(profile: string): [url: string, token: string, caCert?: string] | undefined;
   readText(path: string): string;

@@ -335,6 +335,7 @@ export type BulkRetry = {
 
 /** A call of a function: one attempt of a job. */
 export type Call = {
+  context?: Record<string, string>;
   /** For a task of an array: its index. */
   array_index?: number | null;
   /** 1 for the job's first attempt. */
@@ -375,6 +376,7 @@ export type Call = {
 
 /** How one call ended. */
 export type CallEnd = {
+  progress?: Progress | null;
   /** Whether the function continues as a new job. The result is then the input of that job. */
   continues?: boolean;
   /** More about its failure, and whether to try again. */
@@ -1188,6 +1190,7 @@ export type Function = {
 
 /** Settings for the calls of a function. A call's own setting wins. */
 export type FunctionDefaults = {
+  unique?: boolean | null;
   /** The most that one call may spend, with its steps. */
   budget?: Budget | null;
   /** Caches the results of calls without a key, for this many milliseconds. */
@@ -1548,6 +1551,8 @@ export type JobPhase = "waiting" | "closing" | "asked" | "sleeping" | "blocked" 
 
 /** A job to be submitted: a command, or a function of a worker. All other fields have defaults. */
 export type JobRequest = {
+  context?: Record<string, string>;
+  unique?: boolean | null;
   /** Jobs and arrays that must end before it starts, at most 100. If one ends in another way, this job is skipped: its state becomes `cancelled`, and its `phase` says `skipped`. Default: none. */
   after?: Array<After>;
   /** With the network `cluster` or a list of hosts: the functions that it may call as steps. Default: none. */
@@ -1699,6 +1704,8 @@ export type JobSummary = {
 
 /** The settings of a job, apart from its command, queue and priority. Of its standard input, only the size is shown. */
 export type JobTerms = {
+  context?: Record<string, string>;
+  unique?: boolean;
   /** Jobs and arrays that must end before it starts. */
   after?: Array<After>;
   /** With the network `cluster` or a list of hosts: the functions that it may call as steps. */
@@ -1812,6 +1819,7 @@ export type JobValue = {
 
 /** A job in full. */
 export type JobView = {
+  progress?: Progress | null;
   /** The latest attempts, oldest first. */
   attempts: Array<AttemptView>;
   /** How many attempts it had. */
@@ -2556,6 +2564,7 @@ export type OldVersion = {
 
 /** Register a worker. Repeating it with the same id changes nothing. */
 export type OpenWorker = {
+  schedules?: Record<string, Schedule>;
   /** The functions that it offers; at most 1000. Of several versions of one, the newest is last. */
   functions: Array<Function>;
   /** Its labels, which the constraints of jobs are matched against. */

@@ -10,9 +10,9 @@ const kept: Buffer[] = [];
 
 worker.function("pid", () => process.pid);
 
-worker.function("waits", async (_, job) => {
+worker.function("waits", async (gate: string | null, job) => {
   writeFileSync(job.id, "");
-  while (!existsSync("go")) await sleep(20);
+  while (!existsSync(gate ?? "go")) await sleep(20);
   return process.pid;
 });
 

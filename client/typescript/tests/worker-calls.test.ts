@@ -5,7 +5,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { after, type TestContext, test } from "node:test";
 import { Client, call, Failure, type JobNotSucceeded, job, type NewJob, Refused, Worker } from "quorla";
 import { Cluster } from "quorla/testing";
-import { offered, startCluster } from "./harness.js";
+import { eventually, offered, startCluster } from "./harness.js";
 
 const cluster = await startCluster();
 const { client } = cluster;
@@ -90,6 +90,25 @@ test("middleware surrounds each call, and can't hide its error", async (t) => {
   await assert.rejects(client.call(work, "fails"), ({ failure }: JobNotSucceeded) => failure.message === "no");
   await assert.rejects(client.call(work, "skips"), /without calling next/);
   assert.deepEqual(events, ["work", "inner", "work", "Failure", "TypeError"]);
+});
+
+test("in a program with other work, a hung call keeps its slot and its attempt", async (t) => {
+  const worker = new Worker({ slots: 1 });
+  const gate = Promise.withResolvers<void>();
+  const warned = t.mock.method(console, "warn", () => {});
+  const events: string[] = [];
+  const hangs = worker.function("hangs", { timeout: 200, killGrace: 50, attempts: 2, backoff: 1 }, async () => {
+    events.push("begins");
+    await gate.promise;
+    events.push("ends");
+  });
+  await serve(t, worker);
+  const id = await client.submit(call(hangs));
+  await eventually("it is hung", () => warned.mock.calls.some((one) => /keeps its slot/.test(String(one.arguments))));
+  assert.equal((await client.info(id)).attempts.at(-1)?.outcome, "stopping");
+  gate.resolve();
+  await client.wait(id);
+  assert.deepEqual(events.slice(0, 2), ["begins", "ends"]);
 });
 
 test("middleware surrounds each submit", async () => {

@@ -21,7 +21,7 @@ async function start(t: TestContext, options: WorkerOptions, token?: string) {
   return {
     client,
     worker,
-    go: () => writeFileSync(join(cwd, "go"), ""),
+    go: (gate = "go") => writeFileSync(join(cwd, gate), ""),
     async begin(name: string, value?: unknown, more?: CallOptions) {
       const job = await client.submit(call(name, value, { killGrace: 100, ...more }));
       await eventually(`${name} begins`, () => existsSync(join(cwd, job)));
@@ -54,6 +54,37 @@ test("a hung call ends with its process, after the other calls", async (t) => {
   const pieces = await Array.fromAsync(client.follow(hung));
   assert(pieces.some((piece) => piece.kind === "output" && piece.text.includes("about to hang")));
   assert.equal(await worker.stop(), 0, worker.stderr);
+});
+
+test("by default, a hung call ends the program, after the other calls", async (t) => {
+  const { client, worker, begin, go, others } = await start(t, {});
+  const other = await begin("waits");
+  const hung = await begin("hangs", false);
+  await client.cancel(hung);
+  await others(0);
+  assert.equal((await client.info(hung)).state, "stopping");
+  go();
+  assert.equal(await worker.ended, 75, worker.stderr);
+  assert.equal((await client.info(other)).state, "succeeded");
+  assert.equal((await client.wait(hung)).state, "cancelled");
+  const pieces = await Array.fromAsync(client.follow(hung));
+  assert(pieces.some((piece) => piece.kind === "output" && piece.text.includes("about to hang")));
+});
+
+test("by default, a program continues if its hung call returns first, and is killed if it is blocked", async (t) => {
+  const { client, worker, begin, go, others } = await start(t, {});
+  const other = await begin("waits");
+  const slow = await begin("waits", "late");
+  await client.cancel(slow);
+  await others(0);
+  go("late");
+  assert.equal((await client.wait(slow)).state, "cancelled");
+  go();
+  assert.equal(await client.call("pid"), await client.result(other));
+  const blocks = await begin("hangs", true);
+  await client.cancel(blocks);
+  await worker.ended;
+  assert.match(worker.stderr, new RegExp(`is blocked, and is killed with: ${blocks}`));
 });
 
 test("a blocked process is killed after a cancel", async (t) => {
@@ -99,4 +130,7 @@ test("a worker whose processes are refused throws that", async (t) => {
   assert.equal(worker.stderr.match(/^Refused: /gm)?.length, 1, worker.stderr);
 });
 
-test("memoryMax needs processes", () => assert.rejects(new Worker({ memoryMax: "1GiB" }).run(), /needs the option/));
+test("options that would have no effect are refused", async () => {
+  await assert.rejects(new Worker({ memoryMax: "1GiB" }).run(), /needs the option/);
+  await assert.rejects(new Worker({ processes: 2 }).serve(), /needs `run` in the main thread/);
+});

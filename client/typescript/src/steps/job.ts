@@ -105,6 +105,8 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
   readonly deadlineMs?: number;
   /** The span of this attempt, as in W3C's header. With OpenTelemetry, it is the active span already. */
   readonly traceparent?: string;
+  /** What has travelled with it from its caller, such as the id of a request. Its steps inherit that. */
+  readonly context: Readonly<Record<string, string>>;
   /** The parameters of the run, if a definition has created this job. */
   readonly params: Record<string, string>;
   /** The due time of the run. If a definition with a schedule was started without one: that moment. */
@@ -130,6 +132,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     this.arrayIndex = given.array_index ?? undefined;
     this.deadlineMs = given.deadline_ms ?? undefined;
     this.traceparent = given.traceparent ?? undefined;
+    this.context = Object.freeze({ ...given.context });
     this.params = origin?.params ?? {};
     this.failedSteps = origin?.failed_steps ?? [];
     const cause = origin?.cause;
@@ -395,7 +398,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
 
   /**
    * Reports progress: the fraction that is done, from 0 to 1, and a message. Only the last report of each second is
-   * sent.
+   * sent, and the very last one.
    */
   progress(share: number | string, message = typeof share === "string" ? share : ""): void {
     const permille = typeof share === "number" ? Math.round(Math.min(Math.max(share, 0), 1) * 1000) : null;

@@ -166,7 +166,9 @@ export class Runner {
       job.constraints,
       ...(terms.question?.event ? [terms.question.event] : []),
     ];
-    const step: Step = { name, terms, fingerprint: this.#before + digest(identity) + digest(terms) };
+    // R173: the context may differ between attempts.
+    const fixed = job.context ? { ...terms, job: { ...job, context: undefined } } : terms;
+    const step: Step = { name, terms, fingerprint: this.#before + digest(identity) + digest(fixed) };
     this.#warnIfAmbiguous(step);
     this.#receivers.add(step, this.call.job);
     if (!this.#replay.exactly(step) && this.#doubtful.push(step) === 1) void asLibrary(() => this.#numberRest());

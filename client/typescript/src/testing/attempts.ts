@@ -63,7 +63,7 @@ export class Attempts {
       written.push(toBytes(bytes));
       return true;
     };
-    const { key, files, large_input } = job.request;
+    const { key, files, large_input, context } = job.request;
     // The result of a recording is compared in the form in which it was recorded.
     const wasLarge = job.recording?.recorded.large_result;
     const result_bytes_max = wasLarge ? 0 : job.request.cache_ms ? RESULT_BYTES_MAX : VALUE_BYTES_MAX;
@@ -78,6 +78,7 @@ export class Attempts {
       key,
       files,
       large_input,
+      context,
       awaited: job.awaited.map(({ id }) => id),
       ...(job.recording && { exported_steps: job.recording.recorded.steps }),
       has_steps: job.slots.length > 0 || job.order !== "",
@@ -87,8 +88,10 @@ export class Attempts {
         : ({ params: job.recording ? (job.recording.recorded.params ?? {}) : this.params } as Call["origin"]),
     };
     const execution = new Execution(this.#offer(job, job.function), call, link, send);
+    const earlier = job.progress();
+    job.progress = () => execution.progress ?? earlier;
     const run = () => this.models.listening?.then(() => execution.run()) ?? execution.run();
-    return { run, stop: () => execution.stop(GRACE_MS) };
+    return { run, stop: () => execution.stop(GRACE_MS, () => execution.forget()) };
   }
 
   /** The end of a `job.step`, if the test has faked it. */

@@ -142,7 +142,7 @@ export class DevCluster extends AnyCluster {
     const name = `test-${randomHex(4)}`;
     const over = new AbortController();
     const serving = worker
-      .serve({ client: this.client, name, drain: 0, signal: over.signal })
+      .serve({ client: this.client, name, drain: 0, processes: 0, memoryMax: undefined, signal: over.signal })
       .catch((error) => void this.#dev.errors.push(error));
     const stop = () => {
       this.#served.delete(stop);

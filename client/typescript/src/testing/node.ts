@@ -15,7 +15,7 @@ import { offerCalled } from "../worker/offer.js";
 import type { Attempts } from "./attempts.js";
 import { KeptEvents } from "./events.js";
 import { CODES, JobRecord } from "./record.js";
-import { cacheKey, completed, noteStepInputs, replacedBy } from "./requests.js";
+import { cacheKey, completed, noteStepInputs, replacedBy, uniqueKey } from "./requests.js";
 import { Sets } from "./sets.js";
 
 const RUNNING_MAX = 64;
@@ -56,9 +56,18 @@ export class Node {
     return new JobRecord(completed(request, defaults, parent), this.now, parent, kind);
   }
 
+  /** Accepts a job, unless it is unique, and an equal one waits or runs (R172). */
+  submit(job: JobRecord): api.Submitted {
+    const key = uniqueKey(job);
+    const holds = (other: JobRecord) => other.uniqueKey === key && (!other.outcome || other.end?.continues);
+    const holder = key ? this.live.values().find(holds) : undefined;
+    return { job_id: (holder ?? this.accept(job)).id, existing: Boolean(holder) };
+  }
+
   /** A retry and a continuation are repeats, and replace no job. */
   accept(job: JobRecord, isRepeat = false): JobRecord {
     const { request } = job;
+    job.uniqueKey ??= uniqueKey(job);
     noteStepInputs(job);
     if (!job.recording) request.files &&= request.files.map((layer) => this.sets.pinned(layer));
     const delay = Math.round(((request.not_before_ms ?? 0) - Date.now()) / 1000) * 1000;
@@ -384,6 +393,7 @@ export class Node {
       this.#continuations++;
       const request = { ...job.request, stdin: job.done, large_input: undefined, not_before_ms: undefined };
       const next = Object.assign(new JobRecord(request, this.now), { budgeted: job.budgeted, received: job.received });
+      next.uniqueKey = job.uniqueKey;
       job.shown.continued_as = this.accept(next, true).id;
     } else if (job.cacheKey && job.fence && !job.shown.not_cached)
       this.#cached.set(job.cacheKey, { first: job, at: this.now });

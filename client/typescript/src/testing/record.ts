@@ -47,6 +47,8 @@ export class JobRecord {
   isHeld = false;
   notBefore = 0;
   cacheKey?: string;
+  uniqueKey?: string;
+  progress: () => api.Progress | undefined = () => undefined;
 
   fence = 0;
   started = 0;
@@ -231,6 +233,8 @@ export class JobRecord {
       submitted_ms: this.since,
       step_of: this.parent?.id,
       steps: this.slots.length,
+      progress: this.progress(),
+      terms: { unique: Boolean(this.uniqueKey), context: request.context } as api.JobTerms,
       state: (this.hasEnded && outcome) || (this.stop ? "running" : "queued"),
       phase: this.isAsked ? "asked" : undefined,
       reason,

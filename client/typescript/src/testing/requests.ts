@@ -1,5 +1,6 @@
 // Checks and completes the request of a job, as a node does when it accepts one.
 
+import { CONTEXT_BYTES_MAX, isTooLarge } from "../carried.js";
 import { invalid } from "../errors.js";
 import { isName } from "../steps/names.js";
 import type { FunctionDefaults, JobRequest } from "../types.js";
@@ -31,6 +32,7 @@ const FIELDS: Record<keyof JobRequest, "term" | "option" | "unsupported"> = {
   openai: "option",
   anthropic: "option",
   cache_ms: "option",
+  context: "option",
   counted_resources: "option",
   debounce_ms: "option",
   explicit: "option",
@@ -60,6 +62,7 @@ const FIELDS: Record<keyof JobRequest, "term" | "option" | "unsupported"> = {
   stdin: "option",
   timeouts: "option",
   traceparent: "option",
+  unique: "option",
   workspace_files: "option",
 };
 const NAMES = Object.keys(FIELDS) as (keyof JobRequest)[];
@@ -73,7 +76,7 @@ export function replacedBy(job: JobRecord, live: Iterable<JobRecord>, now: numbe
     .filter((other) => (other.isDebounced && !other.fence) || (other === holder && job.request.replace));
 }
 
-/** The request with the defaults of its function, and the labels of the job above. */
+/** The request with the defaults of its function, and the labels and the context of the job above. */
 export function completed(request: JobRequest, defaults: FunctionDefaults = {}, parent?: JobRecord): JobRequest {
   check(request);
   if (!parent && request.cache_ms && hasCodeOnNode(request))
@@ -85,7 +88,11 @@ export function completed(request: JobRequest, defaults: FunctionDefaults = {}, 
     retry: { ...defaults.retry, ...request.retry },
     timeouts: { ...defaults.timeouts, ...request.timeouts },
     labels: { ...parent?.request.labels, ...defaults.labels, ...request.labels },
+    context: { ...parent?.request.context, ...request.context },
   };
+  if (request.unique && parent) throw invalid("request a step: a step can't be unique; submit it as a job of its own");
+  if (request.unique) whole.debounce_ms = undefined;
+  whole.unique &&= !(parent || replaces(whole));
   if (whole.restart === "always") throw unsupported("run jobs with `restart: always`");
   return whole;
 }
@@ -116,6 +123,12 @@ export function cacheKey(job: JobRecord): string {
   return JSON.stringify(identity(job, (_, part) => (isFile(part) ? { ...part, $files: null } : part)));
 }
 
+/** R172: equal for unique jobs of which only one may be live. */
+export function uniqueKey(job: JobRecord): string | undefined {
+  const { unique, queue = "default" } = job.request;
+  return unique ? JSON.stringify([queue, job.name, job.function, job.key ?? cacheKey(job)]) : undefined;
+}
+
 /** R72: no result is cached above a step that reads what can change, unless the job has that secret itself. */
 export function noteStepInputs(step: JobRecord): void {
   if (isCleanUp(step.kind)) return;
@@ -136,6 +149,10 @@ function hasCodeOnNode(request: JobRequest): boolean {
   return Boolean(isOwn || request.working_directory) && !isSandboxed(request);
 }
 
+function replaces(request: JobRequest): boolean {
+  return request.debounce_ms != null || Boolean(request.replace);
+}
+
 function check(request: JobRequest): void {
   for (const name in request) {
     if (!Object.hasOwn(FIELDS, name)) throw invalid(`submit a job: there is no option \`${name}\``);
@@ -144,6 +161,12 @@ function check(request: JobRequest): void {
   const attempts = request.retry?.attempts_max ?? 1;
   const hasKey = request.key || request.workspace;
   const faults: [unknown, string][] = [
+    [request.unique && replaces(request), "a unique job can't have debounce or `replace`"],
+    [
+      Object.entries(request.context ?? {}).some(([name, text]) => !name || typeof text !== "string"),
+      "its context has texts with names",
+    ],
+    [isTooLarge(request.context ?? {}), `its context has more than ${CONTEXT_BYTES_MAX} bytes`],
     [attempts < 1 || attempts > ATTEMPTS_MAX, `attempts must be from 1 to ${ATTEMPTS_MAX}`],
     [attempts > 1 && request.restart === "never", "with `restart: never`, it has only one attempt"],
     [request.debounce_ms != null && !hasKey, "debounce needs a key"],

@@ -58,8 +58,7 @@ export class MemoryLink implements Link {
     if (noun === "jobs" && name)
       return abortable(this.#ofJob(this.#job(name), `${method} ${rest.join("/")}`.trim(), asked), signal) as T;
     if (method !== "POST" || (noun !== "jobs" && noun !== "events")) throw unsupported(`answer ${method} ${path}`);
-    if (noun === "jobs")
-      return this.#remember(key, { job_id: this.node.accept(this.node.draft(asked)).id, existing: false });
+    if (noun === "jobs") return this.#remember(key, this.node.submit(this.node.draft(asked)));
     const topic = { name, key: new URLSearchParams(path.split("?")[1]).get("key") };
     const published = this.node.publish(topic, stringify(body ?? null));
     this.events.push({ event: name, value: asked });

@@ -2,7 +2,8 @@
 // and this process ends at once. SIGTERM is the order to stop.
 
 import { type Problem, Refused } from "../errors.js";
-import type { Held, Replacement, Session } from "./session.js";
+import type { Held } from "./hung.js";
+import type { Replacement, Session } from "./session.js";
 
 export const CHILD_VARIABLE = "QUORLA_SUPERVISED";
 /** For the last message, and what the process has printed. */
@@ -54,9 +55,10 @@ export async function runAsChild(session: Session, drainMs: number): Promise<voi
   if (session.isRetiring) await end(0, { calls: session.held(), leavesCalls: true });
 }
 
-async function end(code: number, said: Said): Promise<never> {
+/** Ends the process, after its last message and what it has printed. */
+export async function end(code: number, said?: Said): Promise<never> {
   setTimeout(() => process.exit(code), END_WITHIN_MS);
-  await say(said);
+  if (said) await say(said);
   for (const stream of [process.stdout, process.stderr]) await new Promise((resolve) => stream.write("", resolve));
   process.exit(code);
 }

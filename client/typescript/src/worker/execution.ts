@@ -7,6 +7,7 @@ import { readInput, storeResult, valueLimits } from "../files/large.js";
 import { setsIn } from "../files/references.js";
 import type { Link } from "../link.js";
 import { around } from "../middleware.js";
+import { contexts } from "../node/context.js";
 import { type End, failed, limited } from "../steps/failures.js";
 import { type Host, Job } from "../steps/job.js";
 import { Runner } from "../steps/runner.js";
@@ -29,8 +30,6 @@ export class Execution implements Host {
   progress?: Progress;
   /** Whether the function was asked to stop before it had returned. */
   isStopped = false;
-  /** Whether the function has not ended within its grace period. */
-  isHung = false;
   #runner: Runner;
   #abort = new AbortController();
   #exit?: Exit;
@@ -55,7 +54,11 @@ export class Execution implements Host {
   }
 
   /** Runs the function. Always returns an end, whatever the function does. */
-  async run(): Promise<End> {
+  run(): Promise<End> {
+    return contexts.run(Object.freeze({ ...this.call.context }), () => this.#run());
+  }
+
+  async #run(): Promise<End> {
     const runner = this.#runner;
     const { waiting } = runner;
     containCrashes();
@@ -79,18 +82,20 @@ export class Execution implements Host {
     return end;
   }
 
-  /** Asks the function to end. After the grace period, `run` no longer waits for it. */
-  stop(graceMs: number): void {
+  /** Asks the function to end. `onOverdue` is called if it still runs after the grace period. */
+  stop(graceMs: number, onOverdue: () => void): void {
     if (this.#exit || this.isStopped) return;
     this.isStopped = true;
     this.#runner.close();
     this.#abort.abort();
-    this.#cancelGrace = timeout(graceMs, () => {
-      log.warn(`job ${this.call.job}: the function ${this.call.function} ignores job.signal, and may still be running`);
-      this.isHung = true;
-      this.#runner.finishing = 0;
-      this.#leave("dropped");
-    });
+    this.#cancelGrace = timeout(graceMs, onOverdue);
+  }
+
+  /** Lets `run` end, although the function may still be running. A worker must not do that (R175). */
+  forget(): void {
+    log.warn(`job ${this.call.job}: the function ${this.call.function} ignores job.signal, and may still be running`);
+    this.#runner.finishing = 0;
+    this.#leave("dropped");
   }
 
   #leave(exit: Exit): void {

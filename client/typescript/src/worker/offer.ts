@@ -1,13 +1,14 @@
 // A function that a worker offers, with its schemas and defaults.
 
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
+import { type Duration, toMs } from "../amounts.js";
 import { log } from "../errors.js";
 import type { Next } from "../middleware.js";
 import { projectHash, sha256 } from "../node/project.js";
 import { type Defaults, defaultFields } from "../options.js";
 import { type CodeOrClass, RetryOn } from "../retries.js";
 import type { Job } from "../steps/job.js";
-import type { FunctionDescription } from "../types.js";
+import type { FunctionDescription, Missed, Schedule } from "../types.js";
 import { InvalidValue, segment } from "../values.js";
 import { exceeds } from "../wire.js";
 
@@ -26,12 +27,21 @@ export interface FunctionOptions extends Defaults {
 export interface OfferOptions extends Omit<FunctionOptions, "retryOn"> {
   /** Retry only after these codes, or after errors of these classes. */
   retryOn?: CodeOrClass | CodeOrClass[];
+  /** A line of cron, such as "0 3 * * *". Its runs have the input `null`. Only a worker in a service gets them. */
+  schedule?: string;
+  /** In place of `schedule`: the time between two runs. */
+  every?: Duration;
+  /** That of `schedule`, such as "Europe/Berlin". Default: UTC. */
+  timezone?: string;
+  /** What happens to due times that pass during an outage. Default: `once`. */
+  missed?: Missed;
 }
 export type Handler<V = unknown, R = unknown, S = Record<string, unknown>> = (value: V, job: Job<S>) => R;
 export type CallMiddleware = (value: unknown, job: Job, next: Next) => unknown;
 export interface Offer extends Pick<FunctionOptions, "input" | "result"> {
   handler: Handler;
   retryOn?: RetryOn;
+  schedule?: Schedule;
   /** That of its worker, which may still add to it. */
   middleware?: readonly CallMiddleware[];
   described: FunctionDescription;
@@ -40,7 +50,7 @@ export interface Offer extends Pick<FunctionOptions, "input" | "result"> {
 export type Offers = ReadonlyMap<string, Offer>;
 
 export function offerOf(name: string, options: OfferOptions, handler: Handler): Offer {
-  const { version, description, input, result, retryOn: given, ...others } = options;
+  const { version, description, input, result, retryOn: given, schedule, every, timezone, missed, ...others } = options;
   const retryOn = given === undefined ? undefined : new RetryOn(given);
   const defaults = { ...others, retryOn: retryOn?.codes };
   const schemas = {
@@ -52,6 +62,7 @@ export function offerOf(name: string, options: OfferOptions, handler: Handler): 
     input,
     result,
     retryOn,
+    schedule: scheduleOf({ schedule, every, timezone, missed }),
     described: { name, version, description, defaults: defaultFields(defaults), ...schemas },
   };
 }
@@ -60,6 +71,26 @@ export function offerOf(name: string, options: OfferOptions, handler: Handler): 
 export function withSource({ described, handler }: Offer): FunctionDescription {
   const project = described.version ? undefined : projectHash();
   return { ...described, source: project && sha256(`${project} ${handler}`) };
+}
+
+function scheduleOf({ schedule: cron, every, timezone, missed }: OfferOptions): Schedule | undefined {
+  if (cron !== undefined && every === undefined) return { times: { cron }, timezone, missed };
+  if (cron === undefined && every !== undefined) return { times: { every_ms: toMs(every) }, timezone, missed };
+  if ((cron ?? timezone ?? missed) === undefined) return undefined;
+  throw new TypeError('a schedule needs either `schedule: "0 3 * * *"` or `every: "5m"`');
+}
+
+/** The schedules of the newest versions, by name. Throws if the schema of a function refuses their input. */
+export async function schedulesOf(offers: Offers): Promise<Record<string, Schedule> | undefined> {
+  const schedules: [string, Schedule][] = [];
+  for (const [name, { schedule, input, described }] of offers) {
+    if (!schedule || name !== described.name) continue;
+    await checked(input, null, "input").catch((error) => {
+      throw new TypeError(`${name} has a schedule, which calls it with null: ${error.message}`);
+    });
+    schedules.push([name, schedule]);
+  }
+  return schedules.length ? Object.fromEntries(schedules) : undefined;
 }
 
 /** Adds the newest version of a function under its name. Earlier ones move to `name@version`. */

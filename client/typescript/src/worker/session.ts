@@ -8,37 +8,27 @@ import type { HttpLink } from "../link.js";
 import type { End } from "../steps/failures.js";
 import { backoff, Changes, sleep, within } from "../time.js";
 import { Missed } from "../tries.js";
-import type { Call, WorkPage } from "../types.js";
+import type { Call, Progress, Schedule, WorkPage } from "../types.js";
 import { now } from "./clock.js";
 import { Execution, GIVEN_UP } from "./execution.js";
-import { type Beat, type Renewed, startKeeper } from "./keeper.js";
-import { findOffer, type Offer, withSource } from "./offer.js";
+import { type Held, HUNG_LIMITS } from "./hung.js";
+import { type Beat, giveUpAtExit, type Renewed, startKeeper } from "./keeper.js";
+import { findOffer, type Offer, schedulesOf, withSource } from "./offer.js";
 import { passes, Registration } from "./registration.js";
 
 const TICK_MS = 250;
 const PROGRESS_PAUSE_MS = 1000;
 const EMPTY_PAUSE_MS = 50;
-/** The grace period of a function that the worker itself asks to stop. */
-const OWN_GRACE_MS = 1000;
-/** That before its process is replaced, if the order to stop it names no time. */
-export const GRACE_MS = 10_000;
+/** For a function that is asked to stop when the worker ends. */
+const LAST_GRACE_MS = 1000;
 const LAST_REPORTS_MS = 5000;
+const ENDS_PROGRAM = "this program ends after its other calls; with `processes: 1`, a new process would take over";
+const KEEPS_SLOT = "it keeps its slot until it returns";
 
 export interface Opening {
   name: string;
   slots: number;
   labels: Record<string, string>;
-}
-/** A call that runs, as its supervisor knows it. */
-export interface Held {
-  node: string;
-  /** That of its registration. */
-  path: string;
-  job: string;
-  fence: string;
-  /** The end of its grace period, once it was told to stop. */
-  overdue?: number;
-  printed?: { text: string; bytes_omitted: number };
 }
 /** How the process of a worker is replaced. */
 export interface Replacement {
@@ -55,6 +45,9 @@ interface Running extends HeldCall {
   execution: Execution;
   isOrderedToStop?: boolean;
   overdue?: number;
+  /** R175: it has outlived its grace period, and is reported only when it returns, or when this process has ended. */
+  isHung?: boolean;
+  toldProgress?: Progress;
 }
 
 export class Session {
@@ -63,8 +56,7 @@ export class Session {
   #registrations = new Set<Registration>();
   #waiting = new Map<bigint, HeldCall>();
   #running = new Map<bigint, Running>();
-  /** They are reported only when this process has ended. */
-  #hung: Running[] = [];
+  #schedules?: Record<string, Schedule>;
   #hasHadCalls = false;
   #tasks = 0;
   #reports = 0;
@@ -74,11 +66,12 @@ export class Session {
   #isStopped = false;
   #failure: unknown;
 
+  /** Without a replacement, a hung call keeps its slot. With "exit", the program is to end, and no other follows. */
   constructor(
     private link: HttpLink,
     private opening: Opening,
     private offers: ReadonlyMap<string, Offer>,
-    private replacement?: Replacement,
+    private replacement?: Replacement | "exit",
   ) {
     setMaxListeners(0, this.#over.signal);
   }
@@ -92,26 +85,31 @@ export class Session {
       setInterval(() => this.#tellProgress(), PROGRESS_PAUSE_MS),
     ];
     this.#tick();
-    this.#spawn(this.#serve());
+    this.#spawn(this.#findSchedules().then(() => this.#serve()));
     await this.#changes.until(() => this.#isClosing);
     for (const registration of this.#registrations) this.#leave(registration);
     this.#startCalls();
     // After the token has expired, calls may finish for as long as the node renews their lease.
-    await this.#changes.until(() => this.#isStopped || !this.#running.size);
+    await this.#changes.until(() => this.#isStopped || this.#hasOnlyHung);
     await within(
       drainMs,
-      this.#changes.until(() => !this.#running.size),
+      this.#changes.until(() => this.#hasOnlyHung),
     );
-    for (const { execution } of this.#running.values()) execution.stop(OWN_GRACE_MS);
+    for (const running of this.#running.values()) this.#ask(running, LAST_GRACE_MS);
     // A registration ends only after its hung calls.
     await within(
       LAST_REPORTS_MS,
-      this.#changes.until(() => !(this.#hung.length ? this.#running.size + this.#reports : this.#tasks)),
+      this.#changes.until(() => (this.#running.size ? this.#hasOnlyHung && !this.#reports : !this.#tasks)),
     );
     const failure = this.#failure;
     this.#over.abort();
     for (const timer of timers) clearInterval(timer);
-    await thread.terminate();
+    if (this.replacement === "exit" && this.hasCalls) {
+      // It renews their lease until then.
+      thread.unref();
+      this.#keeper.port1.postMessage({ calls: [] } satisfies Beat);
+      process.once("exit", () => giveUpAtExit(this.#keeper.port1, this.held()));
+    } else await thread.terminate();
     if (failure) throw failure;
   }
 
@@ -122,20 +120,38 @@ export class Session {
 
   /** Takes no more calls. `run` ends when only hung calls are left, however long the others take. */
   retire(): void {
-    if (!this.isRetiring) this.replacement?.begin();
+    if (!this.isRetiring) this.#supervised?.begin();
     this.isRetiring = true;
     this.#changes.notify();
   }
 
   held(): Held[] {
-    return [...this.#running.values(), ...this.#hung].map(({ registration, call, execution, overdue }) => ({
+    return Array.from(this.#running.values(), ({ registration, call, execution, overdue, isHung }) => ({
       node: registration.node,
       path: registration.path,
       job: call.job,
       fence: String(call.fence),
       overdue,
-      printed: execution.isHung ? execution.printed.told() : undefined,
+      printed: isHung ? execution.printed.told() : undefined,
     }));
+  }
+
+  /** Whether calls have outlived `run`. */
+  get hasCalls(): boolean {
+    return this.#running.size > 0;
+  }
+
+  /** Whether `run` has ended only because of hung calls, or of its memory. */
+  get isRetired(): boolean {
+    return this.isRetiring && !this.#isStopped;
+  }
+
+  get #supervised(): Replacement | undefined {
+    return this.replacement === "exit" ? undefined : this.replacement;
+  }
+
+  get #hasOnlyHung(): boolean {
+    return this.#running.values().every(({ isHung }) => isHung);
   }
 
   get #isClosing(): boolean {
@@ -155,6 +171,13 @@ export class Session {
       });
   }
 
+  async #findSchedules(): Promise<void> {
+    this.#schedules = await schedulesOf(this.offers);
+    const names = Object.keys(this.#schedules ?? {}).join(", ");
+    if (names && !process.env.QUORLA_SERVICE)
+      log.warn(`the schedules of ${names} take effect only if this worker runs as a service`);
+  }
+
   /** Registers at any node. The node `leaves` is tried last. */
   async #serve(leaves?: string): Promise<void> {
     const { nodes } = this.link;
@@ -169,7 +192,8 @@ export class Session {
         this.#over.signal,
       );
       const name = this.opening.name + (isMarked ? `.${registration.id.slice(0, 4)}` : "");
-      const answer = await registration.open({ ...this.opening, name }, described).catch(Missed.only);
+      const opening = { ...this.opening, name, schedules: this.#schedules };
+      const answer = await registration.open(opening, described).catch(Missed.only);
       if (!(answer instanceof Missed)) {
         if (tries || leaves) log.warn(`the worker ${name} is registered at ${registration.node}`);
         return this.#takeOrders(registration, answer);
@@ -225,26 +249,34 @@ export class Session {
   }
 
   #tick(): void {
-    this.#keeper.port1.postMessage(Array.from(this.#registrations, ({ id, node }) => ({ id, node })) satisfies Beat);
+    const registrations = Array.from(this.#registrations, ({ id, node }) => ({ id, node }));
+    this.#keeper.port1.postMessage({ registrations } satisfies Beat);
     const time = this.#now();
-    for (const { registration, execution } of this.#running.values())
-      if (time >= registration.notice) execution.stop(OWN_GRACE_MS);
+    for (const running of this.#running.values())
+      if (time >= running.registration.notice) this.#ask(running, HUNG_LIMITS.graceMs);
     this.#startCalls();
-    this.replacement?.note(this.held());
+    this.#noteCalls();
     // A program that is too large from its start would otherwise never do any work.
-    const most = this.#hasHadCalls && !this.#isClosing && this.replacement?.memoryMax;
+    const most = this.#hasHadCalls && !this.#isClosing && this.#supervised?.memoryMax;
     if (!most || process.memoryUsage.rss() <= most) return;
     log.warn(`process ${process.pid} of the worker uses more than ${most} bytes, so it is replaced`);
     this.retire();
   }
 
+  /** Says which calls run, before they can block. */
+  #noteCalls(): void {
+    if (this.replacement === "exit") this.#keeper.port1.postMessage({ calls: this.held() } satisfies Beat);
+    else this.replacement?.note(this.held());
+  }
+
   #tellProgress(): void {
     for (const registration of this.#registrations) {
       const progress = [];
-      for (const { registration: own, call, execution } of this.#running.values()) {
-        if (own !== registration || !execution.progress) continue;
+      for (const running of this.#running.values()) {
+        const { call, execution } = running;
+        if (running.registration !== registration || execution.progress === running.toldProgress) continue;
         progress.push({ job: call.job, fence: call.fence, progress: execution.progress });
-        execution.progress = undefined;
+        running.toldProgress = execution.progress;
       }
       if (progress.length) void registration.tell("reports", { progress });
     }
@@ -265,9 +297,23 @@ export class Session {
     if (held) this.#end(held, GIVEN_UP);
     if (!running) return;
     running.isOrderedToStop = !running.execution.isStopped || running.isOrderedToStop;
-    const grace = this.replacement ? graceMs || GRACE_MS : graceMs;
+    const grace = graceMs || HUNG_LIMITS.graceMs;
     running.overdue ??= now() + grace;
-    running.execution.stop(grace);
+    this.#ask(running, grace);
+  }
+
+  #ask(running: Running, graceMs: number): void {
+    running.execution.stop(graceMs, () => {
+      running.isHung = true;
+      const hung = [...this.#running.values()].filter(({ isHung }) => isHung);
+      // A program does not end for a call that has only lost its lease, as on a laptop that slept.
+      const ends = this.replacement === "exit" && (running.isOrderedToStop || hung.length >= this.opening.slots);
+      const cure = this.#supervised ? "its process is replaced" : ends ? ENDS_PROGRAM : KEEPS_SLOT;
+      const what = `job ${running.call.job}: its function ignores job.signal, and has outlived its grace period`;
+      log.warn(this.#isStopped ? `${what}; the worker ends before it` : `${what}, so ${cure}`);
+      if (this.#supervised || ends) this.retire();
+      this.#changes.notify();
+    });
   }
 
   async #call({ registration, call }: HeldCall, offer: Offer): Promise<void> {
@@ -277,14 +323,9 @@ export class Session {
     this.#waiting.delete(fence);
     this.#running.set(fence, running);
     this.#hasHadCalls = true;
-    this.replacement?.note(this.held());
+    this.#noteCalls();
     const since = performance.now();
     const end = await execution.run();
-    if (execution.isHung && this.replacement) {
-      this.#running.delete(fence);
-      this.#hung.push({ ...running, overdue: now() });
-      return this.retire();
-    }
     // A function that the worker has asked to stop may have done half of its work, whatever it returns.
     const counts = this.#now() < registration.leaseEnds && (running.isOrderedToStop || !execution.isStopped);
     this.#end(running, { ...(counts ? end : GIVEN_UP), wall_ms: Math.round(performance.now() - since) });
@@ -292,11 +333,15 @@ export class Session {
   }
 
   #end({ registration, call: { job, fence } }: HeldCall, end: End): void {
-    const printed = this.#running.get(fence)?.execution.printed.told();
+    const execution = this.#running.get(fence)?.execution;
+    const printed = execution?.printed.told();
     this.#waiting.delete(fence);
     this.#running.delete(fence);
     this.#reports++;
-    const reported = registration.report({ ...end, job, fence }, printed && { ...printed, job, fence });
+    const reported = registration.report(
+      { ...end, progress: execution?.progress, job, fence },
+      printed && { ...printed, job, fence },
+    );
     this.#spawn(reported.finally(() => this.#reports--));
   }
 }

@@ -11,7 +11,7 @@ import { Missed } from "../tries.js";
 import type { WorkPage } from "../types.js";
 import { CHILD_VARIABLE, type Said } from "./child.js";
 import { now } from "./clock.js";
-import { GRACE_MS, type Held } from "./session.js";
+import { givingUp, type Held, HUNG_LIMITS, type LastRequest } from "./hung.js";
 
 const LOOK_MS = 250;
 /** After this time, the death of a process is no longer one of a series. */
@@ -21,11 +21,6 @@ const PAUSE_MS_MAX = 5000;
 const PROCESSES_FACTOR_MAX = 5;
 /** A process that was told to stop is killed this long after the drain time. */
 const LAST_GRACE_MS = 15_000;
-/** The silence after which it looks for orders to stop a call. */
-const BLOCKED_MS_MIN = 2000;
-/** For a blocked process with a hung call to run again, if it has other calls too. */
-const OTHERS_WAIT_MS = 30_000;
-const ANSWER_WITHIN_MS = 2000;
 
 /** The program may change these before it runs its worker. */
 const START = { cwd: process.cwd(), env: { ...process.env }, words: [...process.execArgv, ...process.argv.slice(1)] };
@@ -63,7 +58,7 @@ export class Supervisor {
       if (!this.#isEnding) this.#startMissing();
       for (const child of this.#children) {
         if (this.#killAt !== undefined && now() >= this.#killAt + drainMs) child.process.kill("SIGKILL");
-        else if (!child.isChecked && now() - child.heard >= BLOCKED_MS_MIN) void this.#killIfHung(child);
+        else if (!child.isChecked && now() - child.heard >= HUNG_LIMITS.blockedMsMin) void this.#killIfHung(child);
       }
     };
     const timer = setInterval(look, LOOK_MS);
@@ -134,7 +129,8 @@ export class Supervisor {
       this.#deaths = now() - child.since < STEADY_MS ? this.#deaths + 1 : 0;
       this.#startAt = now() + Math.min(50 * 2 ** this.#deaths, PAUSE_MS_MAX);
     }
-    if (child.leavesCalls) await this.#giveUp(child.calls);
+    // If that fails, the lease ends these calls.
+    for (const request of child.leavesCalls ? givingUp(child.calls) : []) await this.#ask(request);
     this.#children.delete(child);
     this.#changes.notify();
   }
@@ -144,13 +140,14 @@ export class Supervisor {
     child.isChecked = true;
     for (const [path, [first]] of Map.groupBy(calls, (call) => call.path)) {
       // This acknowledges nothing, so the process still gets all orders if it runs again.
-      const page = await this.#ask<WorkPage>(first, "POST", `${path}/work`, { after: 0, timeout_ms: 0 });
+      const body = { after: 0, timeout_ms: 0 };
+      const page = await this.#ask<WorkPage>({ node: first?.node ?? "", method: "POST", path: `${path}/work`, body });
       for (const order of page?.orders ?? [])
         if ("stop" in order && !child.overdue.has(String(order.stop.fence)))
-          child.overdue.set(String(order.stop.fence), now() + (order.stop.grace_ms || GRACE_MS));
+          child.overdue.set(String(order.stop.fence), now() + (order.stop.grace_ms || HUNG_LIMITS.graceMs));
     }
     const overdue = calls.map((call) => call.overdue ?? child.overdue.get(call.fence) ?? Infinity);
-    const due = Math.min(Math.max(...overdue), Math.max(Math.min(...overdue), heard) + OTHERS_WAIT_MS);
+    const due = Math.min(Math.max(...overdue), Math.max(Math.min(...overdue), heard) + HUNG_LIMITS.othersWaitMs);
     if (child.heard !== heard || !calls.length || now() < due) {
       child.isChecked = false;
       return;
@@ -162,22 +159,9 @@ export class Supervisor {
     child.process.kill("SIGKILL");
   }
 
-  /** If that fails, the lease ends these calls. */
-  async #giveUp(calls: Held[]): Promise<void> {
-    for (const [path, own] of Map.groupBy(calls, (call) => call.path)) {
-      // It may not have left, and would get the next attempts. The answer comes only after the ends of its calls.
-      await this.#ask(own[0], "DELETE", path, undefined, LOOK_MS * 3);
-      for (const call of own) {
-        const named = { job: call.job, fence: BigInt(call.fence) };
-        if (call.printed) await this.#ask(call, "POST", `${path}/output`, { output: [{ ...named, ...call.printed }] });
-        await this.#ask(call, "POST", `${path}/reports`, { ends: [{ ...named, outcome: "given_up" }] });
-      }
-    }
-  }
-
-  /** One try at the node of this call. */
-  async #ask<T>(call: Held | undefined, method: string, path: string, body?: object, within = ANSWER_WITHIN_MS) {
-    const answer = await this.link.once<T>(call?.node ?? "", method, path, body, { within }).catch(Missed.only);
+  /** One try. */
+  async #ask<T>({ node, method, path, body, within = HUNG_LIMITS.answerWithinMs }: LastRequest) {
+    const answer = await this.link.once<T>(node, method, path, body, { within }).catch(Missed.only);
     return answer instanceof Missed ? undefined : answer;
   }
 }

@@ -8,9 +8,10 @@ import { Client } from "../client.js";
 import { log } from "../errors.js";
 import { type Abortable, HttpLink } from "../link.js";
 import type { Remote } from "../options.js";
+import { reportErrors } from "../sentry.js";
 import { capture } from "../steps/scope.js";
 import { withParent } from "../traces.js";
-import { replacementOf, runAsChild, say, takeChildRole } from "./child.js";
+import { end, replacementOf, runAsChild, say, takeChildRole } from "./child.js";
 import {
   addOffer,
   type CallMiddleware,
@@ -26,6 +27,12 @@ import { Supervisor } from "./supervisor.js";
 /** The part of a job's grace period that is kept for giving up unfinished calls. */
 const LAST_REPORTS_MS = 2000;
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+const HUNG_EXIT_CODE = 75;
+/** For the code after `run`, if a call that has outlived the worker keeps the program from ending. */
+const CLEAN_UP_MS = 5000;
+
+/** Whether the worker is a part of a program, all of a program, or one of its several processes. */
+type Role = "part" | "program" | "supervisor" | "child";
 
 type Memory = Record<string, unknown>;
 
@@ -39,7 +46,7 @@ export interface WorkerOptions {
   labels?: Record<string, string>;
   /**
    * `run` starts the program this many times, and replaces a process that dies, or whose call outlives its grace period.
-   * Default: calls run in this process, where none can be ended.
+   * Default: calls run in this process, and such a call ends the program with code 75, after the other calls.
    */
   processes?: number;
   /** With `processes`: one whose resident memory exceeds this finishes its calls, and is replaced. */
@@ -56,7 +63,7 @@ interface Serving extends WorkerOptions, Abortable {
 export class Worker {
   /** By name. Of several versions, all but the last are under `name@version`. */
   readonly offers = new Map<string, Offer>();
-  #middleware: CallMiddleware[] = [(_, job, next) => withParent(job.traceparent ?? "", next)];
+  #middleware: CallMiddleware[] = [(_, job, next) => withParent(job.traceparent ?? "", next), reportErrors];
   #sessions = new Set<Session | Supervisor>();
   #isChild = false;
 
@@ -99,11 +106,10 @@ export class Worker {
 
   /** Works until SIGTERM, SIGINT, SIGHUP or `stop`. A second signal ends the program at once. */
   async run(options: Serving = {}): Promise<void> {
-    const { processes, memoryMax } = { ...this.options, ...options };
+    const { processes } = { ...this.options, ...options };
     if (processes !== undefined && !(Number.isInteger(processes) && processes >= 0))
       throw new TypeError(`processes is ${processes}, and must be a whole number from 0 on`);
-    if (memoryMax !== undefined && !processes) throw new TypeError("memoryMax needs the option processes");
-    const role = !processes || !canRunAgain() ? "alone" : takeChildRole() ? "child" : "supervisor";
+    const role = !isProgram() ? "part" : !processes ? "program" : takeChildRole() ? "child" : "supervisor";
     const forget = () => {
       for (const signal of SIGNALS) process.off(signal, stop);
     };
@@ -120,9 +126,12 @@ export class Worker {
     });
   }
 
-  /** Like `run`, but leaves the signals of the process alone, and starts no other. Throws if the cluster refuses the worker. */
+  /**
+   * Like `run`, for a program that has other work: it leaves the signals of the process alone, never ends it, and starts
+   * no other. So a hung call keeps its slot. Throws if the cluster refuses the worker.
+   */
   serve(options: Serving = {}): Promise<void> {
-    return this.#serve(options, "alone");
+    return this.#serve(options, "part");
   }
 
   /** Lets `run` end after the running calls, in all of its processes. */
@@ -135,27 +144,26 @@ export class Worker {
     for (const session of this.#sessions) session.stop();
   }
 
-  async #serve(options: Serving, role: "alone" | "supervisor" | "child"): Promise<void> {
+  async #serve(options: Serving, role: Role): Promise<void> {
     const given = { ...this.options, ...options };
+    if (given.memoryMax !== undefined && !given.processes) throw new TypeError("memoryMax needs the option processes");
+    if (given.processes && role === "part")
+      throw new TypeError(
+        "processes needs `run` in the main thread of a program. In a test, pass the worker to a cluster of quorla/testing",
+      );
     const { client = Client.fromEnv(), slots = 4, labels = {}, processes = 0, drain, signal } = given;
     const name = given.name && role !== "child" ? given.name : `${given.name ?? hostname()}-${process.pid}`;
     if (!(client.link instanceof HttpLink))
       throw new TypeError("a cluster in memory runs the functions itself: pass the worker to it");
     if (signal?.aborted) return;
     if (!this.offers.size) log.warn(`the worker ${name} offers no function`);
-    if (processes && role === "alone")
-      log.warn("`processes` has no effect here: it needs `run` in a program of its own");
     const memoryMax = given.memoryMax === undefined ? undefined : toSize(given.memoryMax);
     const link = new HttpLink(client.link.options);
+    const replacement = role === "child" ? replacementOf(memoryMax) : role === "program" ? "exit" : undefined;
     const session =
       role === "supervisor"
         ? new Supervisor(link, processes)
-        : new Session(
-            link,
-            { name, slots, labels },
-            this.offers,
-            role === "child" ? replacementOf(memoryMax) : undefined,
-          );
+        : new Session(link, { name, slots, labels }, this.offers, replacement);
     const stop = () => (role === "child" ? this.stop() : session.stop());
     capture();
     this.#sessions.add(session);
@@ -168,12 +176,18 @@ export class Worker {
       signal?.removeEventListener("abort", stop);
       this.#sessions.delete(session);
       link.close();
+      if (role === "program" && session instanceof Session && session.hasCalls)
+        setTimeout(() => process.exit(), CLEAN_UP_MS).unref();
     }
+    if (!(role === "program" && session instanceof Session && session.isRetired)) return;
+    if (session.hasCalls) await end(HUNG_EXIT_CODE);
+    log.warn(`the hung calls of the worker ${name} have returned, so it takes calls again`);
+    await this.#serve(options, role);
   }
 }
 
 /** False in a thread, a shell or a test. */
-function canRunAgain(): boolean {
+function isProgram(): boolean {
   const { NODE_TEST_CONTEXT, NODE_ENV } = process.env;
   return isMainThread && Boolean(process.argv[1]) && !NODE_TEST_CONTEXT && NODE_ENV !== "test";
 }

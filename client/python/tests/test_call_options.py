@@ -16,7 +16,7 @@ import quorla
 from quorla.testing import Cluster, DevCluster
 from quorla.testing.run import AnyCluster
 
-worker = quorla.Worker()
+worker = quorla.Worker(slots=32)
 log = logging.getLogger("shop")
 
 
@@ -51,13 +51,19 @@ def count(job: quorla.Job, fails: bool = False) -> None:
         raise quorla.Failure("no")
 
 
+@pytest.fixture(scope="module")
+def node() -> Iterator[DevCluster]:
+    with DevCluster(program=os.environ["QUORLA_TESTS_PROGRAM"], timeout=PATIENCE) as made:
+        yield made
+
+
 @pytest.fixture(scope="module", params=["memory", "node"])
 def cluster(request: pytest.FixtureRequest) -> Iterator[AnyCluster]:
     if request.param == "memory":
         yield Cluster(worker)
         return
-    with DevCluster(program=os.environ["QUORLA_TESTS_PROGRAM"], timeout=PATIENCE) as made, made.serve(worker):
-        yield made
+    with request.getfixturevalue("node").serve(worker) as served:
+        yield served
 
 
 def test_a_unique_call_is_dropped_while_an_equal_one_is_live(cluster: AnyCluster) -> None:
@@ -130,11 +136,8 @@ def test_an_ended_job_has_its_last_progress(cluster: AnyCluster, fails: bool) ->
     assert cluster.client.wait(count.submit(fails), PATIENCE)["progress"] == {"permille": 1000, "message": "20 of 20"}
 
 
-def test_the_cluster_gets_the_schedules_of_a_worker(cluster: AnyCluster, caplog: pytest.LogCaptureFixture) -> None:
-    if not isinstance(cluster, DevCluster):
-        assert count.request()["stdin"] == "null"
-        return
-    own = quorla.Worker(cluster.client)
+def test_a_node_gets_the_schedules_of_a_worker(node: DevCluster, caplog: pytest.LogCaptureFixture) -> None:
+    own = quorla.Worker(node.client)
     own.task("tidy", schedule="0 3 * * *", timezone="Europe/Atlantis")(lambda: None)
     with pytest.raises(quorla.Refused, match="Atlantis"):
         own.run()

@@ -163,13 +163,13 @@ def test_a_call_whose_caller_presses_ctrl_c_is_cancelled_unless_it_was_there_bef
     def answer(asked: Asked) -> Answer:
         if asked.path.endswith("/cancel"):
             return Answer({"state": "cancelled"})
-        if asked.method == "GET":
+        if "/wait" in asked.path:
             signal.raise_signal(signal.SIGINT)
         return Answer({"job_id": "j", "existing": existing})
 
     with Node(answer) as node, pytest.raises(KeyboardInterrupt):
         quorla.Client(node.url, TOKEN).call("resize", idempotency_key="k")
-    assert [asked.path for asked in node.asked[2:]] == ([] if existing else ["/v1/jobs/j/cancel"])
+    assert [asked.path for asked in node.asked[2:]] == ([] if existing else ["/v1/jobs/j", "/v1/jobs/j/cancel"])
 
 
 def test_a_token_is_taken_as_files_hold_it_and_never_shown() -> None:

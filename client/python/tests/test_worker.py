@@ -162,7 +162,8 @@ def test_a_call_tells_how_far_it_is_and_hears_that_it_is_to_stop() -> None:
         with working(worker):
             assert host.progress.get(timeout=PATIENCE)["progress"] == {"permille": 290, "message": "a third"}
             host.pages.put(page({"stop": {"fence": 7, "grace_ms": 10}}))
-            assert host.outcomes(1) == {7: {"done": '"stopped"'}}
+            end = host.ends.get(timeout=PATIENCE)
+            assert (end["outcome"], end["progress"]["message"]) == ({"done": '"stopped"'}, "a third")
 
 
 def test_a_worker_that_is_not_known_any_more_opens_elsewhere_and_its_results_count(

@@ -7,7 +7,7 @@ import { Cluster } from "quorla/testing";
 import { z } from "zod";
 import { startCluster } from "./harness.js";
 
-const worker = new Worker();
+const worker = new Worker({ slots: 32 });
 let current: Client;
 
 const reindex = worker.function("reindex", { unique: true }, (table: string, job) =>

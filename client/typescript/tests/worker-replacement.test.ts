@@ -87,6 +87,15 @@ test("by default, a program continues if its hung call returns first, and is kil
   assert.match(worker.stderr, new RegExp(`is blocked, and is killed with: ${blocks}`));
 });
 
+test("a call that outlives its worker is given up when the program has ended", async (t) => {
+  const { client, worker, begin } = await start(t, { drain: 0 } as WorkerOptions);
+  const job = await begin("hangs", false);
+  assert.equal(await worker.stop(), 0, worker.stderr);
+  assert.match(worker.stderr, /the worker ends before it/);
+  await eventually("its attempt ends", async () => (await client.info(job)).attempts[0]?.ended_ms);
+  assert.equal((await client.info(job)).attempts[0]?.outcome, "moved");
+});
+
 test("a blocked process is killed after a cancel", async (t) => {
   const { client, worker, begin } = await start(t, { processes: 1 });
   const job = await begin("hangs", true);

@@ -22,7 +22,7 @@ from quorla.offer import Offer
 from quorla.payload import to_bytes
 from quorla.printed import Printed
 from quorla.steps import START, last_place
-from quorla.threads import in_function_thread
+from quorla.threads import run_function
 from quorla.timers import own_timers
 from quorla.waiting import WaitsInTask
 from quorla.writes import Send, Writes
@@ -112,7 +112,7 @@ class Execution:
             raise failures.unfit("read the input", unread) from None
         if self.is_stopped:
             raise Waits
-        running = self._in_task(value) if self._offer.is_async else in_function_thread(self._in_thread, value)
+        running = self._in_task(value) if self._offer.is_async else run_function(self._in_thread, value)
         result, error = await running
         own_timers.set(None)
         self._has_returned = True

@@ -19,6 +19,8 @@ UNFIT = 65
 DETAILS_BYTES_MAX = 16 * 1024
 MESSAGE_BYTES_MAX = 4096
 
+_OWN_DIRECTORIES = (os.path.dirname(__file__), os.path.join(os.path.dirname(__file__), "django"))
+_DETAILS = "_quorla_details"
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
 
 
@@ -45,10 +47,15 @@ def failed(error: BaseException, retry_on: RetryOn | None = None) -> dict[str, A
     return {"outcome": {"failed": {"code": code, "message": cut(text, RESULT_BYTES_MAX)}}, "failure": _shape(first)}
 
 
+def add_details(error: BaseException, details: Any) -> None:
+    """Gives details to an exception that is no `Failure`, without hiding it in one."""
+    vars(error)[_DETAILS] = details
+
+
 def own_trace(error: BaseException) -> Any:
     """The traceback from the user's function on."""
     trace = error.__traceback__
-    while trace and os.path.dirname(trace.tb_frame.f_code.co_filename) == os.path.dirname(__file__):
+    while trace and os.path.dirname(trace.tb_frame.f_code.co_filename) in _OWN_DIRECTORIES:
         trace = trace.tb_next
     return trace
 
@@ -79,7 +86,9 @@ def _shape(error: BaseException) -> dict[str, Any]:
 def _as_failure(error: BaseException) -> Failure:
     if isinstance(error, JobNotSucceeded):
         return error.failure
-    return error if isinstance(error, Failure) else Failure(_words(error), type=type(error).__name__)
+    if isinstance(error, Failure):
+        return error
+    return Failure(_words(error), type=type(error).__name__, details=vars(error).get(_DETAILS))
 
 
 def _innermost(error: BaseException) -> Cause | None:

@@ -98,6 +98,10 @@ class Link:
         team = {name: value for name, value in headers.items() if name == "quorla-team"}
         return {**settings, "default_headers": team} if team else settings
 
+    def for_loop(self) -> Link:
+        """A new link to the same cluster, for the loop of `spare_loop`."""
+        return LoopLink(self.transport)
+
     async def offload(self, work: Callable[..., T], *arguments: Any) -> T:
         """Runs blocking work."""
         return work(*arguments)

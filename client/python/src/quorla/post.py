@@ -243,8 +243,15 @@ def _passes(missed: Missed) -> bool:
 
 
 def draw_id() -> str:
-    """A request's id: 80 random bits and the time, in base 32."""
-    return f"{_base32(secrets.randbits(80), 16)}-{_base32(int(time.time() * 1000), 10)}"
+    """The id of a request or a job: random bits and the time, in base 32. An 80th bit would make it an array's."""
+    return f"{_base32(secrets.randbits(79), 16)}-{_base32(int(time.time() * 1000), 10)}"
+
+
+def time_of_id(text: str) -> int | None:
+    """When an id was drawn, in milliseconds since 1970. None if it has no time that has passed."""
+    digits = [_ALPHABET.find(char) for char in text[17:27]]
+    ms = sum(digit << 5 * place for place, digit in enumerate(reversed(digits)))
+    return ms if len(digits) == 10 and min(digits) >= 0 and ms <= time.time() * 1000 else None
 
 
 def _base32(number: int, chars: int) -> str:

@@ -74,6 +74,11 @@ def has_other_threads() -> bool:
     return any(not thread.daemon for thread in threading.enumerate() if thread is not threading.current_thread())
 
 
+def is_child() -> bool:
+    """Whether a supervisor has started this process, and its worker does not run yet."""
+    return bool(_sockets)
+
+
 def take_socket() -> socket.socket | None:
     """The connection to the supervisor that has started this process. Only the first caller gets it."""
     return _sockets.pop() if _sockets else None

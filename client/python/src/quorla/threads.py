@@ -10,6 +10,7 @@ import os
 import queue
 import threading
 import traceback
+from concurrent.futures import Executor
 from contextlib import suppress
 from typing import Any, Callable, TypeVar
 
@@ -83,6 +84,15 @@ class Threads:
 in_thread = Threads().run
 in_function_thread = Threads().run
 """Functions have threads of their own, so that at most `slots` threads hold a connection to a database."""
+function_executor: contextvars.ContextVar[Executor | None] = contextvars.ContextVar("function_executor", default=None)
+"""Set by a test whose functions run in its own thread."""
+
+
+async def run_function(work: Callable[..., T], *arguments: Any) -> T:
+    """Runs a plain function of a worker, with this task's context variables."""
+    if executor := function_executor.get():
+        return await asyncio.wrap_future(executor.submit(contextvars.copy_context().run, work, *arguments))
+    return await in_function_thread(work, *arguments)
 
 
 def resolve(future: asyncio.Future[T], result: T) -> None:

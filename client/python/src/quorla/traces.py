@@ -33,6 +33,11 @@ def of_request(method: str) -> str | None:
     return given if _VALID.fullmatch(given) else None
 
 
+def continue_from(traceparent: str | None) -> None:
+    """Makes it the parent of the jobs that this task submits."""
+    _of_call.set(traceparent or "")
+
+
 def join_attempt(_value: Any, job: Steps) -> Iterator[None]:
     """A middleware that makes the span of the attempt the parent of the spans and jobs of its function."""
     _of_call.set(job.traceparent or "")

@@ -15,11 +15,12 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
 
-from quorla import django, options, program, sentry, traces
+from quorla import options, program, sentry, traces
 from quorla.amounts import Duration, Size, to_seconds, to_size
 from quorla.arguments import Arguments, TaskOffer
 from quorla.async_client import AsyncClient
 from quorla.client import Client
+from quorla.django.connections import close_old_connections
 from quorla.errors import Refused
 from quorla.link import LoopLink
 from quorla.middleware import M, Middleware, checked
@@ -79,7 +80,7 @@ class Worker:
         self._running: tuple[asyncio.AbstractEventLoop, Session] | None = None
         self._supervisor: Supervisor | None = None
         self._supervisor_link: SupervisorLink | None = None
-        self._middleware: list[Middleware] = [traces.join_attempt, sentry.report_errors, django.close_old_connections]
+        self._middleware: list[Middleware] = [traces.join_attempt, sentry.report_errors, close_old_connections]
         self.offers: dict[str, Offer] = {}
         """Its functions, by name. Of several versions, all but the last are under `name@version`."""
 

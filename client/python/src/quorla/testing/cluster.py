@@ -19,6 +19,7 @@ from quorla.testing.node import Node
 from quorla.testing.recording import Replay
 from quorla.testing.routes import AwaitingLink, BlockingLink, MemoryLink, on_loop
 from quorla.testing.run import AnyCluster, Run, Stuck
+from quorla.testing.thread import WaitingThread
 from quorla.worker import Worker
 
 JUMPS_MAX = 10_000
@@ -30,18 +31,25 @@ class Cluster(AnyCluster):
     break a replay fails here. Sleeps, backoffs and the time for answers pass at once.
 
     Commands must be faked, unless `run_commands` lets them run on this machine. `params` become `job.params`.
+    With `same_thread`, plain functions run in the test's thread while it waits, and so see its database transaction.
 
     From now on, the tasks of these workers are submitted to this cluster.
     """
 
-    def __init__(self, *workers: Worker, run_commands: bool = False, params: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self,
+        *workers: Worker,
+        run_commands: bool = False,
+        params: Mapping[str, str] | None = None,
+        same_thread: bool = False,
+    ) -> None:
         self._offers = {}
         for offer in (offer for worker in workers for offer in worker.offers.values()):
             add_offer(self._offers, offer)
             # A worker would not start with a hint that has no JSON form.
             offer.description()
         self._attempts = Attempts(self._offers, dict(params or {}), runs_commands=run_commands)
-        self._node = Node(self._attempts)
+        self._node = Node(self._attempts, WaitingThread() if same_thread else None)
         self._models = Models(self._node.jobs)
         self._attempts.link = inside = MemoryLink(self._node, self._models)
         outside = BlockingLink(self._node, self._models)
@@ -93,7 +101,7 @@ class Cluster(AnyCluster):
         steps of their own are replayed too, unless `nested` is false.
         """
         replay = Replay(self._node, export, nested=nested)
-        job = on_loop(replay.run())
+        job = on_loop(replay.run(), self._node.thread)
         if replay.difference:
             raise replay.difference
         return Run(self, job.id)
@@ -111,7 +119,7 @@ class Cluster(AnyCluster):
         return json.loads(self._node.states.get((name, key), "{}"))
 
     def _settle(self) -> None:
-        on_loop(self._node.settle())
+        on_loop(self._node.settle(), self._node.thread)
 
     def _until(self, holds: Callable[[], object], why_not: Callable[[], str]) -> None:
         for _ in range(JUMPS_MAX):

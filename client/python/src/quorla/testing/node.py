@@ -21,7 +21,8 @@ from quorla.testing.attempts import Attempts
 from quorla.testing.events import KeptEvents
 from quorla.testing.record import CLEAN_UP, CODES, CONSENT, Json, Record, invalid
 from quorla.testing.run import CONTINUATIONS_MAX
-from quorla.threads import resolve, spawn
+from quorla.testing.thread import WaitingThread
+from quorla.threads import function_executor, resolve, spawn
 
 RUNNING_MAX = 64
 """Attempts at a time. Each plain function needs a thread."""
@@ -33,8 +34,10 @@ FAILED_UNDOS_NAMED_MAX = 8
 class Node:
     """The node of the cluster in memory."""
 
-    def __init__(self, attempts: Attempts) -> None:
+    def __init__(self, attempts: Attempts, thread: WaitingThread | None = None) -> None:
         self.attempts = attempts
+        self.thread = thread
+        """Set if plain functions run in the thread that waits for the cluster."""
         self.now = 0
         self.fence = 0
         self.jobs: dict[str, Record] = {}
@@ -320,6 +323,7 @@ class Node:
         job.awaited = []
         job.stop = attempt.stop
         self._running += 1
+        function_executor.set(self.thread)
         spawn(attempt.run()).add_done_callback(functools.partial(self._attempt_ended, job))
 
     def _attempt_ended(self, job: Record, attempt: asyncio.Task[Json]) -> None:
@@ -354,6 +358,7 @@ class Node:
     def _retries(self, job: Record, code: int, failure: Json) -> bool:
         job.failures += 1
         job.failed_attempts += 1
+        job.failed_reasons.append(f"{failure['type']}: {failure['message']}" if failure else "it has timed out")
         backoff = job.setting("retry", "backoff", {})
         doubled = backoff.get("exponential", {"base_ms": BACKOFF_MS, "delay_ms_max": BACKOFF_MS_MAX})
         delay = min(doubled["base_ms"] << (job.failures - 1), doubled["delay_ms_max"])

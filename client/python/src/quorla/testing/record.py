@@ -97,6 +97,8 @@ class Record:
     failures: int = 0
     """Failed attempts since its last new step (R43)."""
     failed_attempts: int = 0
+    failed_reasons: list[str] = field(default_factory=list)
+    """One for each of them."""
     awaits_budget: bool = False
     """Whether its attempt is being ended to wait for a budget."""
     expenses: list[Json] = field(default_factory=list)

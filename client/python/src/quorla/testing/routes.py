@@ -21,6 +21,7 @@ from quorla.testing.repeats import retry
 from quorla.testing.run import Stuck
 from quorla.testing.spending import spend
 from quorla.testing.steps import Steps
+from quorla.testing.thread import WaitingThread
 from quorla.threads import in_thread, running_loop, spare_loop
 from quorla.timers import own_timers
 from quorla.transport import Transport
@@ -55,6 +56,9 @@ class MemoryLink(Link):
     async def ask(self, method: str, path: str, body: str | None = None, *, key: str | None = None, **_: Any) -> Any:
         noun, name, *rest = (*map(unquote, path.partition("?")[0].split("/")[2:]), "")
         asked = json.loads(body or "null")
+        chosen = dict(parse_qsl(path.partition("?")[2])).get("id") if (noun, name) == ("jobs", "") else None
+        if chosen:
+            return self._submit_as(chosen, asked)
         if key and key in self._answered:
             return {**self._answered[key], **({"existing": True} if noun == "jobs" else {})}
         if noun == "jobs" and method == "POST" and rest[:1] == ["answer"]:
@@ -90,6 +94,16 @@ class MemoryLink(Link):
     async def offload(self, work: Callable[..., T], *arguments: Any) -> T:
         return await in_thread(work, *arguments)
 
+    def for_loop(self) -> Link:
+        return self._node.attempts.link
+
+    def _submit_as(self, chosen: str, asked: Json) -> Json:
+        if chosen not in self._answered:
+            job = self._node.draft(asked)
+            job.id = chosen
+            self._answered[chosen] = self._node.submit(job)
+        return self._answered[chosen]
+
     def _job(self, job: str) -> Record:
         if job not in self._node.jobs:
             raise Refused(f"there is no job {job}", code="not_found")
@@ -103,8 +117,8 @@ class MemoryLink(Link):
             return await (Steps(self._node, job, asked).local() if is_local else self._run_step(job, asked))
         if route in ("POST spend", "POST url"):
             return (spend if route == "POST spend" else _url)(job, asked, self._node.now)
-        if route == "GET steps":
-            return {"steps": [_listed(number, slot) for number, slot in enumerate(job.slots)], "next": None}
+        if route in ("GET steps", "GET input"):
+            return (_steps if route == "GET steps" else _input)(job)
         if route == "GET logs":
             await self._ended(job)
             return b"".join(job.writes.values())
@@ -152,6 +166,10 @@ class _OutsideLink(MemoryLink):
                 live = (other for other in self._node.jobs.values() if not other.has_ended and other.reason)
                 raise Stuck("nothing can go on:" + "".join(f"\n  {other.name}: {other.reason}" for other in live))
 
+    def _thread_for(self, path: str) -> WaitingThread | None:
+        """Functions run only while the test waits, and not by chance during its other requests."""
+        return self._node.thread if path.partition("?")[0].endswith(("/wait", "/logs")) else None
+
     async def _may_go_on(self, job: Record) -> bool:
         """Whether something has happened that needs no time."""
         return False
@@ -167,23 +185,23 @@ class BlockingLink(_OutsideLink):
     """The link of `Client`."""
 
     async def ask(self, method: str, path: str, body: str | None = None, *, key: str | None = None, **_: Any) -> Any:
-        return on_loop(super().ask(method, path, body, key=key))
+        return on_loop(super().ask(method, path, body, key=key), self._thread_for(path))
 
     async def offload(self, work: Callable[..., T], *arguments: Any) -> T:
         return work(*arguments)
 
     async def sleep(self, seconds: float) -> None:
-        on_loop(self._pass(seconds))
+        on_loop(self._pass(seconds), self._node.thread)
 
 
 class AwaitingLink(_OutsideLink):
     """The link of `AsyncClient`, for any event loop. It does not block that loop."""
 
     async def ask(self, method: str, path: str, body: str | None = None, *, key: str | None = None, **_: Any) -> Any:
-        return await _await_on_loop(super().ask(method, path, body, key=key))
+        return await _await_on_loop(super().ask(method, path, body, key=key), self._thread_for(path))
 
     async def sleep(self, seconds: float) -> None:
-        await _await_on_loop(self._pass(seconds))
+        await _await_on_loop(self._pass(seconds), self._node.thread)
 
     async def _may_go_on(self, job: Record) -> bool:
         # Another task of the test may be about to answer or to publish, and must not find that days have passed.
@@ -215,23 +233,41 @@ def _url(job: Record, asked: Json, now: int) -> Json:
     return {"url": f"memory:{path}", "path": path, "expires_ms": now + asked["expires_in_ms"]}
 
 
+def _input(job: Record) -> Json:
+    file = job.request.get("large_input") and {"set": job.request["large_input"]}
+    return {"value": job.request.get("stdin"), "file": file, "is_json": bool(job.function)}
+
+
+def _steps(job: Record) -> Json:
+    return {"steps": [_listed(number, slot) for number, slot in enumerate(job.slots)], "next": None}
+
+
 def _listed(number: int, slot: Slot) -> Json:
     step = slot.job
     named = {"number": number, "name": slot.name, "count": max(slot.count, 0)}
     return {**named, "kind": step.kind, "job": step.view(), "steps": len(step.slots)}
 
 
-async def _await_on_loop(work: Coroutine[Any, Any, T]) -> T:
-    return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, spare_loop()))
+async def _await_on_loop(work: Coroutine[Any, Any, T], thread: WaitingThread | None) -> T:
+    future = asyncio.run_coroutine_threadsafe(work, spare_loop())
+    try:
+        # A function that is `async def` must leave that work to the test.
+        if thread and running_loop() is not spare_loop():
+            await thread.await_until(future)
+        return await asyncio.wrap_future(future)
+    finally:
+        future.cancel()
 
 
-def on_loop(work: Coroutine[Any, Any, T]) -> T:
+def on_loop(work: Coroutine[Any, Any, T], thread: WaitingThread | None = None) -> T:
     """Runs it on the loop that all clusters share, as all calls of a worker do. So tests can be `async def` too."""
     if running_loop() is spare_loop():
         work.close()
         raise RuntimeError("an `async def` function can't use the blocking methods of the cluster that runs it")
     future = asyncio.run_coroutine_threadsafe(work, spare_loop())
     try:
+        if thread:
+            thread.work_until(future)
         return future.result()
     finally:
         future.cancel()

@@ -1,4 +1,4 @@
-"""Closes Django's old database connections, if the program has set that up. This library does not import Django."""
+"""Closes Django's old database connections, if the program has set that up. This module does not import Django."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from quorla.functions import Job
+from quorla.threads import function_executor
 
 if TYPE_CHECKING:
     from quorla.context import Steps
@@ -30,7 +31,8 @@ def _close(job: Steps) -> None:
     # Another thread may be in the middle of importing it.
     close = getattr(sys.modules.get("django.db"), "close_old_connections", None)
     settings = getattr(sys.modules.get("django.conf"), "settings", None)
-    if not (isinstance(job, Job) and close and getattr(settings, "configured", False)):
+    # The connection of a test has its transaction.
+    if function_executor.get() or not (isinstance(job, Job) and close and getattr(settings, "configured", False)):
         return
     try:
         close()

@@ -105,6 +105,15 @@ beside-peers: release ## workflows of five steps in Python, beside Restate and D
 	@.tools/peers/bin/python -B benches/workflows/main.py $(quorla) \
 		.tools/peers/node_modules/@restatedev/restate-server-*/bin/restate-server $(WORKFLOWS)
 
+beside-celery: release ## Django's tasks beside Celery with Valkey: enqueue, empty tasks, tasks that compute (3 minutes; needs PostgreSQL and valkey-server)
+	@$(call with_requirements,benches/tasks,tasks) && .tools/tasks/bin/python -B benches/tasks/beside_celery.py $(quorla) $(DJANGO)
+
+prove-outbox: release ## 10,000 transactions of Django while web processes, workers and nodes are killed (5 minutes; needs PostgreSQL)
+	@$(call with_requirements,benches/tasks,tasks) && .tools/tasks/bin/python -B benches/tasks/transactions.py $(quorla) $(DJANGO)
+
+prove-wagtail: release ## a new project of Wagtail runs its tasks on a cluster, with only its settings changed
+	@$(call with_requirements,benches/tasks,tasks) && .tools/tasks/bin/python -B benches/tasks/with_wagtail.py $(quorla)
+
 beside-litellm: release ## the time to a model's first token and 500 streams, beside a direct request and LiteLLM (2 minutes)
 	@$(call with_requirements,benches/models,litellm) && .tools/litellm/bin/python -B benches/models/main.py $(quorla) $(MODELS)
 

@@ -61,6 +61,10 @@ class Site:
         return self._script("with_restate.py", f"http://127.0.0.1:{ingress}")
 
     def dbos(self) -> list[str]:
+        return _script("with_dbos.py", f"postgresql://bench@127.0.0.1:{self.postgres()}/bench")
+
+    def postgres(self) -> int:
+        """Starts PostgreSQL with the user `bench`, and returns its port."""
         programs, data, (port,) = postgres_programs(), self.directory / "postgres", _free_ports(1)
         # PostgreSQL refuses to run as root.
         user = "nobody" if os.geteuid() == 0 else None
@@ -73,7 +77,7 @@ class Site:
         address = ["-h", "127.0.0.1", "-p", str(port)]
         self._start([str(programs / "postgres"), "-D", str(data), *address, "-k", ""], user, signal.SIGINT)
         self._wait(lambda: subprocess.run([str(programs / "pg_isready"), "-q", "-U", "bench", *address], check=True))
-        return _script("with_dbos.py", f"postgresql://bench@127.0.0.1:{port}/bench")
+        return port
 
     def results(self, callers: list[str], seconds: float) -> list[dict[str, Any]]:
         """Runs the callers, which need about so long, and returns their lines of JSON."""
@@ -95,13 +99,14 @@ class Site:
             if process.poll() is not None:
                 raise self.failure(f"{process.args!r} has ended with {process.returncode}")
 
-    def _start(self, command: list[str], user: str | None = None, stop: int = signal.SIGTERM) -> None:
+    def _start(self, command: list[str], user: str | None = None, stop: int = signal.SIGTERM) -> subprocess.Popen[bytes]:
         with (self.directory / "log").open("ab") as log:
             process = subprocess.Popen(
                 command, env=self.env, cwd="/", user=user, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
         self._processes.append(process)
         self._stack.callback(_stop, process, stop)
+        return process
 
     def _wait(self, ready: Callable[[], object]) -> None:
         until = time.monotonic() + START_WITHIN
@@ -120,7 +125,7 @@ def postgres_programs() -> Path:
     """The directory of PostgreSQL's server. Debian does not put it on the PATH."""
     found = [*sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb")), *filter(None, [shutil.which("initdb")])]
     if not found:
-        raise SystemExit("DBOS needs PostgreSQL: install Debian's postgresql, or put its programs on the PATH")
+        raise SystemExit("this needs PostgreSQL: install Debian's postgresql, or put its programs on the PATH")
     return Path(found[-1]).resolve().parent
 
 

@@ -75,26 +75,18 @@ impl BackupTargetFlags {
         self.key.as_deref().map(BackupKey::read).transpose().map_err(fault)
     }
 
-    fn warn_of_unread_setting(&self, output: &Output) {
-        if let Some(warning) = quorla_node::backup::unread_setting(&self.target) {
-            output.say(format!("warning: {warning}"));
-        }
-    }
-
-    fn open(&self, output: &Output) -> Result<Vault, Fault> {
-        self.warn_of_unread_setting(output);
+    fn open(&self) -> Result<Vault, Fault> {
         Vault::open(&self.target, self.key()?).map_err(fault)
     }
 
-    fn make(&self, output: &Output) -> Result<Vault, Fault> {
-        self.warn_of_unread_setting(output);
+    fn make(&self) -> Result<Vault, Fault> {
         Vault::make(&self.target, self.key()?).map_err(fault)
     }
 }
 
 impl BackupSelector {
-    async fn find(&self, output: &Output) -> Result<(Vault, Backup), Fault> {
-        let vault = self.place.open(output)?;
+    async fn find(&self) -> Result<(Vault, Backup), Fault> {
+        let vault = self.place.open()?;
         let backup = vault.find(self.backup.as_deref()).await.map_err(fault)?;
         Ok((vault, backup))
     }
@@ -113,7 +105,7 @@ pub(crate) async fn run(command: BackupCommand, session: &Session, output: &Outp
 }
 
 async fn list(place: &BackupTargetFlags, output: &Output) -> Result<Exit, Fault> {
-    let BackupListing { backups, mut unreadable } = place.open(output)?.backups().await.map_err(fault)?;
+    let BackupListing { backups, mut unreadable } = place.open()?.backups().await.map_err(fault)?;
     if let Some(error) = unreadable.pop_if(|_| backups.is_empty()) {
         return Err(fault(error));
     }
@@ -138,7 +130,7 @@ async fn list(place: &BackupTargetFlags, output: &Output) -> Result<Exit, Fault>
 }
 
 async fn verify(which: &BackupSelector, output: &Output) -> Result<Exit, Fault> {
-    let (vault, backup) = which.find(output).await?;
+    let (vault, backup) = which.find().await?;
     let damages = vault.verify(&backup).await.map_err(fault)?;
     if damages.is_empty() {
         let mut table = Table::pairs();

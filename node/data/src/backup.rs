@@ -35,7 +35,6 @@ pub use list::{Backup, BackupFile};
 pub use lookout::TakeoverWatch;
 pub use marker::Marker;
 pub use prune::{BackupRetention, Pruned};
-pub use s3::unread_setting;
 pub use schedule::Schedule;
 pub use seal::BackupKey;
 pub use sets::{BackupSet, SetSource};

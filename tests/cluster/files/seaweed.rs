@@ -97,7 +97,7 @@ async fn a_real_bucket_keeps_files_and_backups_and_its_missing_objects_are_notic
     let part = s3("s3 'safe?list-type=2' | grep -o 'sets/[^<]*/parts/[^<]*'").await;
     let backup =
         "export AWS_PROFILE=work; quorla backup create s3://safe/backups; quorla backup drill s3://safe/backups";
-    user.exits(0, backup).await.has(&["AWS_PROFILE is set, but"]);
+    user.exits(0, backup).await;
 
     trial.node(0).kill().await.unwrap();
     s3(&format!("s3 safe/{part} -X DELETE")).await;
@@ -105,6 +105,15 @@ async fn a_real_bucket_keeps_files_and_backups_and_its_missing_objects_are_notic
     trial.cluster.restart(0).await.unwrap();
     until_missing(&trial, 1).await;
     user.exits(0, "quorla doctor || true").await.has(&["s3://safe/sets lacks 1"]);
+    let local = "quorla backup create ../backup --keep 1";
+    user.exits(1, local).await.has(&["lacks the file set", "add --partial"]);
+    // A new entry gives the next backup another name.
+    user.exits(0, "quorla job run -- true").await;
+    user.exits(1, local).await;
+    let count = "quorla backup list ../backup -o id | wc -l";
+    assert_eq!(user.prints(count).await, "2");
+    user.exits(0, &format!("{local} --partial")).await;
+    assert_eq!(user.prints(count).await, "1");
     s3(&format!("quorla file put model; s3 safe/{part} | cmp model")).await;
     until_missing(&trial, 0).await;
 

@@ -39,7 +39,7 @@ pub(crate) struct Create {
 }
 
 pub(super) async fn run(create: Create, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let vault = create.place.make(output)?;
+    let vault = create.place.make()?;
     let since = Stopwatch::start();
     let client = session.connect().await?.client;
     if create.place.key.is_none() && !create.plain && client.status().await?.encryption_key.is_some() {

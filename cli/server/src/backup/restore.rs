@@ -62,7 +62,7 @@ pub(super) async fn run(restore: Restore, former: FormerCluster, output: &Output
         None => Signer::Here,
     };
     let since = Stopwatch::start();
-    let (vault, backup) = which.find(output).await?;
+    let (vault, backup) = which.find().await?;
     let restored = vault.restore(&backup, &config, &signer, former).await.map_err(fault)?;
     let Restored { generation, raft_id, jobs_live, has_new_ca } = restored;
     let took_ms = since.elapsed_ms();
@@ -106,7 +106,7 @@ pub(super) fn age(made_ms: u64) -> String {
 pub(super) async fn drill(drill: &Drill, output: &Output) -> Result<Exit, Fault> {
     let Drill { which, encryption_key } = drill;
     let since = Stopwatch::start();
-    let (vault, backup) = which.find(output).await?;
+    let (vault, backup) = which.find().await?;
     let directory = tempfile::tempdir().map_err(|error| Fault::other("create a temporary directory", error))?;
     let drilled = vault.drill(&backup, directory.path(), encryption_key.as_ref()).await.map_err(fault)?;
     let DrillResult { content_hash, records, jobs_live, wrapping_key } = drilled;

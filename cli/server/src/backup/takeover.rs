@@ -80,7 +80,7 @@ fn become_node(flags: Vec<OsString>) -> Fault {
 }
 
 async fn look(which: &BackupSelector, output: &Output) -> Result<Exit, Fault> {
-    let (vault, backup) = which.find(output).await?;
+    let (vault, backup) = which.find().await?;
     let markers = vault.markers(&backup.copied.cluster).await.map_err(fault)?;
     let mut table = Table::pairs();
     table.pair("would restore", format!("{}, {}", backup.name, size(backup.bytes())));
@@ -95,7 +95,7 @@ async fn look(which: &BackupSelector, output: &Output) -> Result<Exit, Fault> {
 
 pub(super) async fn undo(arguments: &Undo, output: &Output) -> Result<Exit, Fault> {
     let Undo { which, generation, dry_run } = arguments;
-    let (vault, backup) = which.find(output).await?;
+    let (vault, backup) = which.find().await?;
     let cluster = &backup.copied.cluster;
     let markers = vault.markers(cluster).await.map_err(fault)?;
     let Some(marker) = markers.iter().rfind(|marker| generation.is_none_or(|wanted| wanted == marker.generation))

@@ -2,7 +2,6 @@
 //! from all other errors, and how archived objects are recognised.
 
 use std::ffi::{OsStr, OsString};
-use std::sync::Once;
 
 use async_trait::async_trait;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
@@ -22,6 +21,8 @@ const ARCHIVE_CLASSES: [&str; 2] =
     ["<StorageClass>GLACIER</StorageClass>", "<StorageClass>DEEP_ARCHIVE</StorageClass>"];
 /// The variable of AWS's own libraries for stores that refuse checksums, and its value for them.
 const NO_CHECKSUMS: (&str, &str) = ("AWS_REQUEST_CHECKSUM_CALCULATION", "when_required");
+const PROFILE_IS_NOT_READ: &str = "AWS_PROFILE is set, but the files in ~/.aws are not read; unset it to use the role of \
+    this machine, or set AWS_REGION and export the profile's keys: eval \"$(aws configure export-credentials --format env)\"";
 
 /// The store answered that it does not support the request.
 #[derive(Debug, Error)]
@@ -38,13 +39,14 @@ pub(super) fn open(
     address: &Url,
     environment: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<AmazonS3, String> {
-    static WARNED: Once = Once::new();
     // Not every compatible store has bulk deletes, and objects are only removed one at a time.
     let mut builder = AmazonS3Builder::new().with_url(address.as_str()).with_disable_bulk_delete(true);
     let mut sends_checksums = true;
     let mut allows_http = true;
+    let mut names_profile = false;
     for (name, value) in environment {
         sends_checksums &= !(name == NO_CHECKSUMS.0 && value.eq_ignore_ascii_case(NO_CHECKSUMS.1));
+        names_profile |= name == "AWS_PROFILE" && !value.is_empty();
         if name == "AWS_ALLOW_HTTP" {
             allows_http = value
                 .to_str()
@@ -70,18 +72,11 @@ pub(super) fn open(
             _ => return Err("AWS_ENDPOINT must be a URL that begins with https:// or http://".to_owned()),
         }
     }
-    WARNED.call_once(|| unread_setting(address.as_str()).into_iter().for_each(|warning| tracing::warn!("{warning}")));
+    // As in AWS's own tools, keys in the environment come before a profile. The role of the machine does not.
+    if names_profile && builder.get_config_value(&AmazonS3ConfigKey::AccessKeyId).is_none() {
+        return Err(PROFILE_IS_NOT_READ.to_owned());
+    }
     builder.with_http_connector(Connector).build().map_err(|error| error.to_string())
-}
-
-/// A warning if this target is a bucket, and the environment has a setting for it that only AWS's own tools read.
-#[must_use]
-pub fn unread_setting(target: &str) -> Option<&'static str> {
-    let is_bucket = target.contains("://") && !target.starts_with("file:");
-    (is_bucket && std::env::var_os("AWS_PROFILE").is_some_and(|profile| !profile.is_empty())).then_some(
-        "AWS_PROFILE is set, but profiles and the files in ~/.aws are not read; set AWS_REGION, and export the profile's keys: \
-         eval \"$(aws configure export-credentials --format env)\"",
-    )
 }
 
 /// A page of a listing, with [`ARCHIVED_BYTES`] as the size of archived objects. object_store does not report storage classes.
@@ -143,5 +138,22 @@ impl HttpService for Client {
             return Err(HttpError::new(HttpErrorKind::Unknown, error));
         }
         Ok(HttpResponse::from_parts(head, body.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_profile_is_refused_unless_keys_come_before_it() {
+        let address = Url::parse("s3://safe/backups").unwrap();
+        let refusal = |variables: &[(&str, &str)]| {
+            let all = [("AWS_ENDPOINT", "http://127.0.0.1:1")].into_iter().chain(variables.iter().copied());
+            open(&address, all.map(|(name, value)| (OsString::from(name), OsString::from(value)))).err()
+        };
+        let profile = ("AWS_PROFILE", "work");
+        assert_eq!(refusal(&[profile]).as_deref(), Some(PROFILE_IS_NOT_READ));
+        assert_eq!(refusal(&[profile, ("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "secret")]), None);
     }
 }

@@ -32,6 +32,7 @@ use crate::files::Files;
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 /// The name of the warning in `/readyz`.
 const WARNING: &str = "backup";
+const INCOMPLETE: &str = "the newest backup lacks file sets that the cluster has lost, so older backups are kept";
 
 /// The leader's task that makes scheduled backups.
 pub struct Schedule {
@@ -180,16 +181,20 @@ impl Schedule {
             tracing::warn!(to = %self.target, "{}", Created::ARCHIVE_WARNING);
         }
         for set in &created.sets_lost {
-            tracing::error!(%set, "the backup lacks a file set, because the cluster has no intact copy of it");
+            tracing::error!(%set, "the backup lacks a file set that the cluster has lost, so older backups are kept");
         }
         metrics::count_backup(true);
         tracing::info!(name = %created.backup.name, sent_bytes = created.bytes_sent, "the ledger is backed up");
         if !self.still_leads() {
             return Ok(None);
         }
-        let keep = BackupRetention { newest: self.config.keep, days: self.config.keep_daily };
         let made = BackupSummary::of(&created.backup);
         seen.own.push(made);
+        // An older backup may have the last copy of a lost set.
+        if !created.sets_lost.is_empty() {
+            return Ok(Some((made, Some(INCOMPLETE.to_owned()))));
+        }
+        let keep = BackupRetention { newest: self.config.keep, days: self.config.keep_daily };
         // The new backup is complete, even if old ones can't be removed.
         let failed = vault.prune(&created.backup, keep).await.err();
         if let Some(error) = &failed {

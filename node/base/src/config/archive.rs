@@ -9,6 +9,8 @@ pub struct ArchiveConfig {
     pub target: ArchiveTarget,
     /// How long an ended job waits at most for others, to be written together with them.
     pub every: Duration,
+    /// `archive.encryption = "none"`: a cluster that is encrypted may have a readable archive.
+    pub allows_plain: bool,
 }
 
 /// The value of `archive.target`.

@@ -121,6 +121,7 @@ pub const KEYS: &[Key] = &[
     key("files.save_workspace_every", "5m", "how often a session that runs here saves its workspace"),
     key("archive.target", "(none)", "where the leader keeps ended jobs and their output beyond their retention"),
     key("archive.every", "10m", "how long an ended job waits at most to be archived"),
+    key("archive.encryption", "(none)", "\"none\" lets an encrypted cluster have an archive, which is readable"),
     key("backup.target", "(none)", "where the leader keeps copies of the ledger"),
     key("backup.every", "1d", "the age of the newest backup at which the leader makes another one"),
     key("backup.keep", "14", "the backups that stay in the target"),

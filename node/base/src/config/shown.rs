@@ -132,6 +132,7 @@ impl Config {
             ("files.check_every", span(self.files.check_every)),
             ("archive.target", json!(self.archive.target.as_str().map(address))),
             ("archive.every", span(self.archive.every)),
+            ("archive.encryption", json!(self.archive.allows_plain.then_some("none"))),
             ("backup.target", json!(backup.target.as_deref().map(address))),
             ("encryption.key", json!(self.encryption.key.as_ref().map(ToString::to_string))),
             ("backup.every", span(backup.every)),

@@ -223,6 +223,7 @@ fn errors_name_the_cause_of_common_mistakes() {
         (&format!("encryption.key = '{}'", "5a".repeat(32)), "must not be the key itself"),
         ("encryption.key = '/var/lib/quorla/data/key'", "must not be inside of node.data_dir"),
         ("encryption.key = '/key'\nbackup.target = '/backups'", "backup.key must be set"),
+        ("encryption.key = '/key'\narchive.target = '/archive'", "set archive.encryption = \"none\""),
     ] {
         let problem = parse(text).unwrap_err().to_string();
         assert!(problem.contains(cause), "{problem}");

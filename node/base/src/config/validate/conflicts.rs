@@ -1,7 +1,7 @@
 //! Finds values that are valid alone, but contradict each other.
 
 use super::Reader;
-use crate::config::{Config, KeySource, ProblemCode};
+use crate::config::{ArchiveTarget, Config, KeySource, ProblemCode};
 
 impl Reader<'_> {
     pub(super) fn check_conflicts(&mut self, config: &Config) {
@@ -47,6 +47,11 @@ impl Reader<'_> {
         if config.backup.target.is_some() && config.backup.key.is_none() {
             let message = "backup.key must be set with encryption.key, or backups would have files and output in plain";
             self.report_conflict("backup.target", &["encryption.key"], message.to_owned());
+        }
+        if matches!(config.archive.target, ArchiveTarget::At(_)) && !config.archive.allows_plain {
+            let message = "the archive is not encrypted, although encryption.key is set; if its target protects it, \
+                set archive.encryption = \"none\"";
+            self.report_conflict("archive.target", &["encryption.key", "archive.encryption"], message.to_owned());
         }
         if matches!(source, KeySource::File(path) if path.starts_with(&config.node.data_dir)) {
             let message = "encryption.key must not be inside of node.data_dir, with the data that it protects";

@@ -91,7 +91,9 @@ impl Reader<'_> {
                 ArchiveTarget::At(target)
             }
         };
-        ArchiveConfig { target, every: self.duration("archive.every", "10m", SECOND..=DAY) }
+        let none = |raw: &value::Raw| value::text(raw).ok().filter(|text| text == "none").ok_or("\"none\"");
+        let allows_plain = self.optional("archive.encryption", none).is_some();
+        ArchiveConfig { target, every: self.duration("archive.every", "10m", SECOND..=DAY), allows_plain }
     }
 
     /// Limits on the ledger's history never exceed the ledger's own bounds. They also have a minimum, or a client that

@@ -22,8 +22,10 @@ const MANIFEST: &str = "package.json";
 const PYPROJECT: &str = "pyproject.toml";
 const IGNORE: &str = ".quorlaignore";
 const SERVICE: &str = "service.toml";
-/// The line of a worker's service file that gets the name of the project.
+const PAGE: &str = "page.toml";
+/// The line of a service's file that gets the name of the project.
 const SAMPLE_NAME: &str = r#"name = "shop""#;
+const PAGE_SUFFIX: &str = "-page";
 
 /// Paths and their content.
 const PYTHON: &[(&str, &str)] = &[
@@ -52,7 +54,7 @@ const CHAT: &[(&str, &str)] = &[
     ("src/page.tsx", include_str!("init/chat/src/page.tsx")),
     ("src/web.ts", include_str!("init/chat/src/web.ts")),
     (SERVICE, include_str!("init/chat/service.toml")),
-    ("page.toml", include_str!("init/chat/page.toml")),
+    (PAGE, include_str!("init/chat/page.toml")),
     ("models.toml", include_str!("init/chat/models.toml")),
     ("start.mjs", include_str!("init/typescript/start.mjs")),
     (IGNORE, include_str!("init/typescript/quorlaignore")),
@@ -69,7 +71,7 @@ pub(crate) struct Init {
     /// Kind of project: a worker in this language, a chat in the browser, or a Django project that exists
     #[arg(value_enum)]
     kind: ProjectKind,
-    /// Directory of the project, after which a worker's service is named; it is created if it does not exist
+    /// Directory of the project, after which its services are named; it is created if it does not exist
     #[arg(default_value = ".")]
     directory: PathBuf,
     /// Write only vendor/quorla, for a project that exists
@@ -146,9 +148,13 @@ fn plan_all(arguments: &Init) -> Result<Vec<PlannedFile>, Fault> {
         }
     };
     // Two projects whose services have the same name would replace each other.
-    let own_name = format!("name = \"{}\"", project_name(&arguments.directory));
+    let project = project_name(&arguments.directory);
     let planned = templates.iter().map(|(name, text)| {
-        let text = if *name == SERVICE { text.replacen(SAMPLE_NAME, &own_name, 1) } else { (*text).to_owned() };
+        let text = match *name {
+            SERVICE => text.replacen(SAMPLE_NAME, &format!("name = \"{project}\""), 1),
+            PAGE => text.replacen(SAMPLE_NAME, &format!("name = \"{project}{PAGE_SUFFIX}\""), 1),
+            _ => (*text).to_owned(),
+        };
         plan(arguments.directory.join(name), &text, arguments.kind)
     });
     planned.collect()
@@ -160,7 +166,7 @@ fn project_name(directory: &Path) -> String {
     let name = whole.file_name().unwrap_or_default().to_string_lossy();
     let words = name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let mut name = words.collect::<Vec<_>>().join("-");
-    name.truncate(SHORT_NAME_BYTES_MAX);
+    name.truncate(SHORT_NAME_BYTES_MAX - PAGE_SUFFIX.len());
     if name.is_empty() { "worker".to_owned() } else { name }
 }
 
@@ -240,12 +246,13 @@ fn tell_next_steps(arguments: &Init, planned: &[PlannedFile], output: &Output) -
         let install = if matches!(arguments.kind, ProjectKind::Python) { "" } else { "npm install && " };
         steps.push((format!("{quorla} dev"), "start a cluster, in another terminal"));
         if matches!(arguments.kind, ProjectKind::Chat) {
+            let project = project_name(&arguments.directory);
             steps.extend([
                 (format!("{quorla} secret set openai"), "store the key of the provider in models.toml"),
                 (format!("{quorla} apply models.toml"), "define the model"),
                 (format!("{quorla} apply {SERVICE} page.toml --wait"), "deploy the agent and its page"),
                 (format!("{quorla} token create --name ann"), "create the token that the page asks for"),
-                (format!("{quorla} service info chat-page"), "show the address of the page"),
+                (format!("{quorla} service info {project}{PAGE_SUFFIX}"), "show the address of the page"),
                 (format!("{install}{test}"), "check the types"),
             ]);
         } else {
@@ -272,7 +279,7 @@ mod tests {
 
     #[test]
     fn the_service_of_a_worker_is_named_after_its_directory() {
-        for templates in [PYTHON, TYPESCRIPT] {
+        for templates in [PYTHON, TYPESCRIPT, CHAT] {
             assert!(templates.iter().any(|(name, text)| *name == SERVICE && text.contains(SAMPLE_NAME)));
         }
         for (directory, name) in [("new/agent", "agent"), ("new/.My App_2/", "My-App-2"), ("/", "worker")] {

@@ -44,7 +44,8 @@ def build(project: Path) -> None:
 
 @pytest.mark.needs("node", "chromium")
 def test_a_turn_with_an_approval_and_a_chart_survives_a_reload_and_a_killed_node(tmp_path: Path) -> None:
-    build(tmp_path)
+    project = tmp_path / "support"
+    build(project)
     goes_on, never = threading.Event(), threading.Event()
     with Provider() as provider, Cluster(nodes=3) as cluster, watched_page() as page:
         provider.script(
@@ -54,10 +55,11 @@ def test_a_turn_with_an_approval_and_a_chart_survives_a_reload_and_a_killed_node
             Reply("This text breaks off", gate=never, words=2),
             "All is done.",
         )
-        (tmp_path / "models.toml").write_text('name = "models"\n' + provider.table("smart"))
-        cluster.quorla("apply", *(str(tmp_path / f"{name}.toml") for name in ["models", "service", "page"]), "--wait")
+        (project / "models.toml").write_text('name = "models"\n' + provider.table("smart"))
+        cluster.quorla("apply", *(str(project / f"{name}.toml") for name in ["models", "service", "page"]), "--wait")
         client = quorla.Client(list(cluster.nodes()), cluster.token)
-        service = client.service("chat")
+        service = client.service("support")
+        assert client.service("support-page")["instances"]
         busy = {instance["node"] for instance in service["instances"]}
         url = next(gateway["url"] for gateway in service["gateways"] if gateway["node"] not in busy)
         token = cluster.quorla("token", "create", "--name", "ann").strip()

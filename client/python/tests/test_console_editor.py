@@ -236,7 +236,9 @@ def test_a_pipeline_is_built_with_the_mouse(page: Page, cluster: Cluster) -> Non
     expect(page.locator(".across .is-good").last).to_contain_text("if step-3 contains hell, after step-3")
 
 
-def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(page: Page, cluster: Cluster) -> None:
+def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(
+    page: Page, cluster: Cluster, tmp_path: Path
+) -> None:
     cluster.quorla("apply", "-", stdin='name = "taken"\ncommand = ["true"]')
     page.goto(f"{cluster.url}/console/editor")
     pasted = "name: taken\nsteps:\n  - name: a\n    command: [ls]\n    atempts: 2\n"
@@ -252,6 +254,17 @@ def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(pag
     page.get_by_role("button", name="Review changes").click()
     expect(page.locator("h1")).to_have_text("taken exists already")
     assert json.loads(stored(cluster, "taken"))["job"]["command"] == ["true"]
+
+    (overlay := tmp_path / "live.toml").write_text('env.DB = "live"')
+    cluster.quorla("apply", "-", "--overlay", str(overlay), stdin='name = "taken"\ncommand = ["true"]\nenv.DB = "test"')
+    page.goto(f"{cluster.url}/console/editor?name=taken")
+    page.get_by_label("File", exact=True).fill('name = "taken"\ncommand = ["false"]')
+    page.get_by_role("button", name="Review changes").click()
+    expect(page.locator("#status")).to_contain_text("with the overlay live.toml")
+    assert json.loads(stored(cluster, "taken"))["job"]["command"] == ["true"]
+    page.get_by_role("button", name="Apply anyway").click()
+    expect(page.locator("#facts")).to_contain_text("Version3")
+    assert json.loads(stored(cluster, "taken"))["job"]["command"] == ["false"]
 
 
 def test_the_text_can_be_downloaded_when_the_node_or_the_login_is_gone(page: Page, cluster: Cluster) -> None:

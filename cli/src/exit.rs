@@ -55,6 +55,7 @@ impl Exit {
             Error::Unavailable { .. } => Self::UNAVAILABLE,
             Error::WaitTimedOut { .. } | Error::NodeWaitTimedOut { .. } => Self::WAIT_TIMED_OUT,
             Error::NodeUndrained { .. } => Self::CONFLICT,
+            Error::EventMissed { .. } => Self::OTHER,
             Error::PrefixAmbiguous { .. } | Error::ReadJob(_) => Self::USAGE,
             Error::HandshakeRefused { .. } => Self::DENIED,
             Error::Files(_) => match error.code() {

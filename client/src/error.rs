@@ -68,6 +68,14 @@ pub enum Error {
         /// The node.
         node: String,
     },
+    /// The event was published, but a quota or the token's limits kept it from some of its readers.
+    #[error("the event {event} was published, but a quota or the limits of the token kept it from some readers")]
+    EventMissed {
+        /// The name of the event.
+        event: String,
+        /// Which readers have it, and which don't.
+        published: Box<quorla_api::EventPublished>,
+    },
     /// Several jobs begin with this prefix.
     #[error("find the job {prefix}: {} jobs begin with it", count(candidates.len(), *more))]
     PrefixAmbiguous {
@@ -198,6 +206,7 @@ impl Error {
             Self::Unavailable { .. } => "unavailable",
             Self::WaitTimedOut { .. } | Self::NodeWaitTimedOut { .. } => "wait_timed_out",
             Self::NodeUndrained { .. } => "node_undrained",
+            Self::EventMissed { .. } => "event_missed",
             Self::PrefixAmbiguous { .. } => ErrorCode::PrefixAmbiguous.as_str(),
             Self::CallFailed { .. } => "call_failed",
             Self::ForeignResult { .. } => "foreign_result",
@@ -233,6 +242,11 @@ impl Error {
             }
             Self::OutcomeUnknown { job: Some(job), .. } => {
                 return Some(format!("Look it up: quorla job info {job}"));
+            }
+            Self::EventMissed { .. } => {
+                return Some(
+                    "Don't publish it again: its other readers have it. To accept this, set `partial`.".into(),
+                );
             }
             Self::NodeUndrained { node } => {
                 return Some(format!("Someone has undrained it; drain it again: quorla node drain {node}"));

@@ -122,8 +122,8 @@ async fn directories_that_are_not_shared_and_a_gap_are_named_and_copies_join_the
     all.extend(cancelled(&client, 2).await);
     caught_up(&client).await;
     let list = ["job", "list", "--archive", "--oldest", "-o", "id"];
-    let listed = user.exits(0, &list).await;
-    listed.has(&["lacks what", "wrote as leader"]);
+    let listed = user.exits(1, &list).await;
+    listed.has(&["lacks what", "wrote as leader", "add --partial"]);
     assert_eq!(listed.ids().len(), 2);
     user.exits(1, &["doctor"]).await.has(&["wrote as leader", "one shared directory"]);
 
@@ -150,7 +150,9 @@ async fn directories_that_are_not_shared_and_a_gap_are_named_and_copies_join_the
     .await;
     swap();
     assert_eq!((caught_up(&client).await.jobs, lost().await.map(|gap| gap.jobs)), (105, Some(30)));
-    user.exits(0, &list).await.has(&["were removed before they were archived"]);
+    user.exits(1, &list).await.has(&["were removed before they were archived"]);
+    user.exits(0, &[&list[..], &["--partial"]].concat()).await;
+    user.exits(1, &["job", "search", "absent", "--archive"]).await.has(&["add --partial"]);
     let address = trial.cluster.nodes()[other].ready().unwrap().http.clone();
     eventually_holds("the metrics have the gap", async || {
         quorla_tests::http::get(&address, "/metrics").await.unwrap().body.contains("\nquorla_archive_jobs_lost 30\n")

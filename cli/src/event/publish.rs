@@ -1,7 +1,7 @@
 //! `quorla event publish`: starts the definitions that read an event, and wakes the jobs that wait for it.
 
 use clap::Args;
-use quorla_client::{EventPublished, EventTopic, PublishTerms};
+use quorla_client::{Error, EventPublished, EventTopic, PublishTerms};
 
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -32,16 +32,23 @@ pub(crate) struct Publish {
     /// Idempotency key: a command that is repeated with the same key takes effect once
     #[arg(long, value_name = "KEY", value_parser = key())]
     idempotency_key: Option<String>,
+    /// Succeed even if a quota or the limits of your token keep the event from some readers
+    #[arg(long)]
+    partial: bool,
 }
 
 pub(super) async fn run(arguments: Publish, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let Publish { event, input, key, idempotency_key } = arguments;
+    let Publish { event, input, key, idempotency_key, partial } = arguments;
     let input = input::json("publish an event", input.as_deref(), output).await?;
     let connected = session.connect().await?;
     // A job may use a profile instead of its own token, so the cluster can't always tell who publishes.
     let from = std::env::var("QUORLA_JOB_ID").ok().and_then(|id| id.parse().ok());
     let topic = EventTopic::new(&event, key.as_deref());
-    let published = connected.client.publish_with(&event, input, PublishTerms { from, idempotency_key, key }).await?;
+    let terms = PublishTerms { from, idempotency_key, key, partial };
+    let (published, exit) = match connected.client.publish_with(&event, input, terms).await {
+        Err(Error::EventMissed { published, .. }) => (*published, Exit::OTHER),
+        published => (published?, Exit::OK),
+    };
     let EventPublished { runs, paused, left_out, over_quota, number, waiting, leaves_steps_out } = &published;
     if let Some(last) = runs.last() {
         connected.remember(last.job_id);
@@ -57,13 +64,13 @@ pub(super) async fn run(arguments: Publish, session: &Session, output: &Output) 
     }
     for name in left_out {
         output
-            .say(format!("warning: {name} does not get this event, because it is outside of the limits of your token"));
+            .say(format!("quorla: {name} does not get this event, because it is outside of the limits of your token"));
     }
     for name in over_quota {
-        output.say(format!("warning: {name} does not get this event, because its owner has used up a quota"));
+        output.say(format!("quorla: {name} does not get this event, because its owner has used up a quota"));
     }
     if *leaves_steps_out {
-        output.say("warning: some jobs that wait for this event don't get it, because they are outside of the limits of your token");
+        output.say("quorla: some jobs that wait for this event don't get it, because they are outside of the limits of your token");
     } else if *waiting > 0 {
         let steps = if *waiting == 1 { "step was" } else { "steps were" };
         output.say(format!("quorla: {waiting} {steps} waiting for the event {topic}"));
@@ -75,5 +82,9 @@ pub(super) async fn run(arguments: Publish, session: &Session, output: &Output) 
         );
         output.say(format!("quorla: no{other} definition reads the event {event}, so nothing runs; {rest}"));
     }
-    Ok(Exit::OK)
+    if exit != Exit::OK {
+        output
+            .say("quorla: the other readers have the event, so don't publish it again; to accept this, add --partial");
+    }
+    Ok(exit)
 }

@@ -5,8 +5,10 @@ use quorla_client::{JobState, ListOrder, ListQuery, ReadLevel};
 
 use super::list::states;
 use super::moment::Moment;
+use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::flag::label;
+use crate::output::Output;
 
 /// Which jobs are meant. A job must match all flags.
 #[derive(Debug, Args)]
@@ -57,6 +59,9 @@ pub(super) struct Filters {
     /// Read the archive, in the order in which jobs ended
     #[arg(long)]
     pub(super) archive: bool,
+    /// With --archive: succeed even if the archive lacks jobs of that time
+    #[arg(long, requires = "archive")]
+    partial: bool,
 }
 
 impl Selection {
@@ -93,6 +98,15 @@ impl Selection {
 }
 
 impl Filters {
+    /// The exit code, unless the archive lacks jobs and that was not accepted.
+    pub(super) fn unless_incomplete(&self, exit: Exit, is_incomplete: bool, output: &Output) -> Exit {
+        if !is_incomplete || self.partial {
+            return exit;
+        }
+        output.say("quorla: jobs may be missing; to accept that, add --partial");
+        Exit::OTHER
+    }
+
     pub(super) const fn read(&self) -> ReadLevel {
         if self.stale { ReadLevel::Stale } else { ReadLevel::Linearizable }
     }

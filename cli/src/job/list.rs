@@ -94,7 +94,7 @@ pub(super) async fn run(arguments: List, session: &Session, output: &Output) -> 
         if let Some(next) = page.next {
             output.say(format!("there are more: --cursor {next}"));
         }
-        Ok(exit)
+        Ok(arguments.filters.unless_incomplete(exit, page.incomplete.is_some(), output))
     };
     arguments.watch.run(output, look).await
 }

@@ -26,7 +26,7 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job search 'connection re
     quorla job search 'order 4711' --archive --since 90d\n\n\
     It searches all attempts, the newest job first, and prints matching lines as they are found. The tasks of arrays count as \
     jobs. Inputs of other people's jobs need a token with the permission for inputs.\n\n\
-    The exit code is 3 if nothing matches, and 6 if output was not searched because its node did not answer.";
+    The exit code is 1 if the archive lacks jobs, 3 if nothing matches, and 6 if output was not searched because its node did not answer.";
 
 /// After this time, a terminal shows how far the search is.
 const SILENT_MAX: Duration = Duration::from_secs(2);
@@ -103,7 +103,9 @@ pub(super) async fn run(arguments: Search, session: &Session, output: &Output) -
         }
     };
     progress.finish_and_clear();
-    searched.and_then(|()| printer.finish(arguments.lines_max))
+    let is_incomplete = printer.all.incomplete.is_some();
+    let exit = searched.and_then(|()| printer.finish(arguments.lines_max))?;
+    Ok(arguments.filters.unless_incomplete(exit, is_incomplete, output))
 }
 
 impl Search {

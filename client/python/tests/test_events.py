@@ -341,6 +341,10 @@ def test_a_limited_token_can_neither_forge_events_nor_read_those_of_others(real:
         real.publish("paid", {"amount": 40}, key=key)
         assert [real.run(order, key).result, real.run(order, key, queue="ci").result] == [40, 0]
         assert [event["input"] for event in limited.kept_events(key=key)] == [None, '{"amount":0}']
+        real.quorla("apply", "-", stdin='name = "beyond"\non.event = "beyond"\ncommand = ["true"]')
+        with pytest.raises(quorla.QuorlaError, match="did not reach beyond"):
+            limited.publish("beyond")
+        assert limited.publish("beyond", partial=True)["left_out"] == ["beyond"]
 
 
 def test_a_service_answers_what_programs_ask_if_its_definition_says_so(real: DevCluster, tmp_path: Path) -> None:

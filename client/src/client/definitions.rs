@@ -75,6 +75,8 @@ pub struct PublishTerms {
     pub idempotency_key: Option<String>,
     /// What the event is about. Steps get it if they wait for its name with this key. Default: none.
     pub key: Option<String>,
+    /// Succeeds even if a quota or the token's limits keep the event from some readers.
+    pub partial: bool,
 }
 
 /// Sends a [`DefinitionRequest`], and extracts the expected kind of reply.
@@ -246,7 +248,8 @@ impl Client {
     /// that wait for it.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `limit_exceeded` if the input is above `limits::EVENT_BYTES_MAX`; as [`Client::submit`].
+    /// [`Error::Refused`] with `limit_exceeded` if the input is above `limits::EVENT_BYTES_MAX`; [`Error::EventMissed`]
+    /// if some readers did not get it; as [`Client::submit`].
     pub async fn publish(&self, event: &str, input: impl Into<Payload>) -> Result<EventPublished, Error> {
         self.publish_with(event, input, PublishTerms::default()).await
     }
@@ -261,7 +264,7 @@ impl Client {
         input: impl Into<Payload>,
         terms: PublishTerms,
     ) -> Result<EventPublished, Error> {
-        let PublishTerms { from, idempotency_key, key } = terms;
+        let PublishTerms { from, idempotency_key, key, partial } = terms;
         let request_id = self.draw_request_id();
         let publish = PublishEvent {
             request_id,
@@ -272,7 +275,15 @@ impl Client {
             traceparent: None,
             key,
         };
-        ask_for!(self, DefinitionRequest::Publish(publish), None, Published)
+        let published: Result<EventPublished, Error> =
+            ask_for!(self, DefinitionRequest::Publish(publish), None, Published);
+        let published = published?;
+        let is_missed =
+            published.leaves_steps_out || !published.left_out.is_empty() || !published.over_quota.is_empty();
+        if is_missed && !partial {
+            return Err(Error::EventMissed { event: event.to_owned(), published: Box::new(published) });
+        }
+        Ok(published)
     }
 
     /// A page of the published events that are kept, the newest first. Its `next` is the `last` of the next range.

@@ -242,7 +242,8 @@ impl<I> Job<I> {
         let input = input.to_string();
         let topic = key.map_or_else(|| event.to_owned(), |key| format!("{event}\n{key}"));
         let idempotency_key = Some(self.next_key(&topic, &input));
-        let terms = PublishTerms { from: Some(self.id()), idempotency_key, key: key.map(str::to_owned) };
+        let terms =
+            PublishTerms { from: Some(self.id()), idempotency_key, key: key.map(str::to_owned), partial: false };
         Ok(self.ticket.writer.client().publish_with(event, input.into_bytes(), terms).await?)
     }
 

@@ -2,7 +2,7 @@
 
 import { type Duration, toMs } from "./amounts.js";
 import { type Amount, type BudgetScope, type CostOptions, toBudget, toDay, toScope } from "./costs.js";
-import { log } from "./errors.js";
+import { log, QuorlaError } from "./errors.js";
 import { Exec, type ExecOptions, type ExecResult, type OpenExecOptions } from "./exec.js";
 import { attached, type NewJob, storeInput } from "./files/large.js";
 import { FileMethods } from "./files/methods.js";
@@ -148,22 +148,27 @@ export class Administration extends FileMethods {
 
   /**
    * Publishes an event. Each definition that reads it gets a run, except that of `fromJob`. Each job that waits for it
-   * with this `key` gets it, also if the job asks only later.
+   * with this `key` gets it, also if the job asks only later. If a quota or the token's limits keep it from a reader,
+   * this throws `event_missed`, unless `partial` is set.
    */
   async publish(
     event: string,
     value: unknown = null,
-    options: Changing & { fromJob?: string; key?: EventKey } = {},
+    options: Changing & { fromJob?: string; key?: EventKey; partial?: boolean } = {},
   ): Promise<api.EventPublished> {
     const from = options.fromJob ?? platform.env.QUORLA_JOB_ID;
     const path = route("events", event) + query({ from, key: keyText(options.key) });
     const published = await this.ask<api.EventPublished>("POST", path, plain(value), options);
-    if (published.leaves_steps_out)
-      log.warn(`the event ${event} did not wake some jobs: they are outside of this token's limits`);
-    for (const name of published.left_out ?? [])
-      log.warn(`the event ${event} did not start ${name}: that is outside of this token's limits`);
-    for (const name of published.over_quota ?? [])
-      log.warn(`the event ${event} did not start ${name}: its owner has used up a quota`);
+    const missed = [
+      ...(published.left_out ?? []).map((name) => `${name} (outside of this token's limits)`),
+      ...(published.over_quota ?? []).map((name) => `${name} (over its owner's quota)`),
+      ...(published.leaves_steps_out ? ["some waiting jobs (outside of this token's limits)"] : []),
+    ];
+    if (missed.length && !options.partial) {
+      const hint = "Don't publish it again: its other readers have it. To accept this, set partial.";
+      const message = `the event ${event} was published, but did not reach ${missed.join(", ")}`;
+      throw new QuorlaError(message, "event_missed", { ...published, hint });
+    }
     return published;
   }
 
@@ -291,16 +296,23 @@ export class Administration extends FileMethods {
     path: string,
     field: string,
     cursor: string,
-    { signal, ...filters }: Abortable,
+    { signal, partial, ...filters }: Abortable & { partial?: boolean },
   ): AsyncGenerator<T> {
+    let gap: unknown;
     let page: Record<string, unknown> = {};
     do {
       const from = page.next === undefined ? {} : { [cursor]: page.next };
       page = await this.ask("GET", path + query({ ...filters, ...from }), undefined, { signal });
-      if (page.incomplete) log.warn(`list jobs: ${page.incomplete}`);
+      gap ||= page.incomplete;
       yield* page[field] as T[];
     } while (page.next != null);
+    if (gap && !partial) throw archiveIncomplete(`list jobs: ${gap}`);
   }
+}
+
+/** The error at the end of a list or search that may lack jobs. */
+export function archiveIncomplete(message: string): QuorlaError {
+  return new QuorlaError(message, "archive_incomplete", { hint: "To accept this, set partial." });
 }
 
 /** The key of an event, as the cluster has it. */

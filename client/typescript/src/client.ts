@@ -1,6 +1,6 @@
 // Submits jobs, calls functions, and follows their results and output.
 
-import { type Changing, pairs, plain } from "./administration.js";
+import { archiveIncomplete, type Changing, pairs, plain } from "./administration.js";
 import { type Duration, toMs } from "./amounts.js";
 import { withCurrentContext } from "./carried.js";
 import { Erasures } from "./erasures.js";
@@ -80,6 +80,8 @@ export interface Filters extends ReadOptions {
   function?: string;
   withoutSteps?: boolean;
   order?: api.ListOrder;
+  /** Accepts an archive that lacks jobs. Otherwise `list` and `search` end with `archive_incomplete`. */
+  partial?: boolean;
 }
 export interface MatchingOptions extends Omit<Filters, "archive"> {
   /** Only says which jobs would be changed. */
@@ -262,18 +264,21 @@ export class Client extends Erasures {
   /** The lines with this text in jobs, as they are found, the newest job first. Logs what could not be searched. */
   async *search(text: string, options?: SearchOptions): AsyncGenerator<api.SearchMatch> {
     const warned = new Set<string>();
+    let gap: string | null | undefined;
     for await (const page of this.searchPages(text, options)) {
       for (const warning of searchWarnings(page)) {
         if (!warned.has(warning)) log.warn(`search jobs: ${warning}`);
         warned.add(warning);
       }
+      gap ||= page.incomplete;
       yield* page.matches;
     }
+    if (gap && !options?.partial) throw archiveIncomplete(`search jobs: ${gap}`);
   }
 
   /** Like `search`, but gives whole pages, which also name the nodes that did not answer. */
   async *searchPages(text: string, options: SearchOptions = {}): AsyncGenerator<api.SearchPage> {
-    const { labels, parts, archive, signal, ...others } = options;
+    const { labels, parts, archive, partial: _, signal, ...others } = options;
     let cursor: string | null | undefined;
     do {
       const path = `/v1/${kept("search", archive)}${query({ text, part: parts, label: pairs(labels), ...others, cursor })}`;
@@ -549,6 +554,5 @@ function searchWarnings(page: api.SearchPage): string[] {
     page.outputs_expired ? "some output is no longer kept" : "",
     page.inputs_withheld ? "some inputs were left out: they need a token with the permission for inputs" : "",
     page.jobs_with_more.length ? "some jobs have more matching lines than linesMax" : "",
-    page.incomplete ?? "",
   ].filter(Boolean);
 }

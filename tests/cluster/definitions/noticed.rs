@@ -179,8 +179,9 @@ async fn a_limited_token_publishes_an_event_whoever_reads_it() {
     let other = user(&trial, TokenRole::Client, limits).await;
     applies(&other, 0, "name = 'other'\nqueue = 'other'\non.event = 'news'\ncommand = ['true']", &[]).await;
     applies(&limited, 0, "name = 'mine'\nqueue = 'own'\non.event = 'news'\ncommand = ['true']", &[]).await;
-    let published = exits(&limited, 0, "event publish news").await;
-    published.has(&["other does not get this event"]);
+    let published = exits(&limited, 1, "event publish news").await;
+    published.has(&["other does not get this event", "add --partial"]);
+    exits(&limited, 0, "event publish news --partial").await;
     assert_eq!(trial.ended(published.ids()[0]).await.name, "mine");
     trial.stop().await;
 }

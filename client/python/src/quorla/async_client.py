@@ -28,7 +28,7 @@ from quorla.link import LoopLink
 from quorla.middleware import Around
 from quorla.offer import Async, Called, Plain, R, V, result_type
 from quorla.payload import to_bytes, to_json
-from quorla.search import root
+from quorla.search import archive_incomplete, root
 from quorla.transport import ANSWER_WITHIN
 from quorla.types import (
     ChangedJobs,
@@ -239,17 +239,21 @@ class AsyncClient(Erasures, AsyncFileMethods):
         key: EventKey | None = None,
         from_job: str | None = None,
         idempotency_key: str | None = None,
+        partial: bool = False,
     ) -> EventPublished:
         """Publishes an event, with this value as JSON. Each definition that reads it gets a run, and each job that
         waits for it with this `key` gets it, also if the job asks only later. It does not start the definition of
         `from_job`, by default the job that runs this program. In a function of a worker, use `job.publish`.
+
+        If a quota or the token's limits keep it from a reader, this raises `event_missed`, unless `partial` is set.
         """
         query = {"from": from_job or os.environ.get("QUORLA_JOB_ID"), "key": key_text(key)}
         path = path_of("events", event, "", **query)
         published: EventPublished = await self.link.ask(
             "POST", path, values.dumps(value), key=idempotency_key or token_hex(16)
         )
-        results.warn_of_unstarted(event, published)
+        if not partial:
+            results.check_reached_all(event, published)
         return published
 
     @overload
@@ -354,22 +358,32 @@ class AsyncClient(Erasures, AsyncFileMethods):
         return view
 
     async def list(
-        self, /, *, labels: Mapping[str, str] | None = None, archive: bool = False, **filters: str | int
+        self,
+        /,
+        *,
+        labels: Mapping[str, str] | None = None,
+        archive: bool = False,
+        partial: bool = False,
+        **filters: str | int,
     ) -> Items[JobSummary]:
         """Lists jobs, the newest first, and fetches pages as needed. The filters are those of `GET /v1/jobs`: state,
         queue, name, node, function, without_steps, since_ms, until_ms, order, array. A job must match all of them.
+
+        If the archive lacks jobs, it ends with `archive_incomplete`, unless `partial` is set.
         """
         query = filter_query(labels, filters)
         cursor: list[Any] = []
+        gap = None
         while True:
             page = await self.ask("GET", f"{root(archive)}/jobs?{urlencode(query + cursor)}")
-            if why := page.get("incomplete"):
-                log.warning("list jobs: %s", why)
+            gap = gap or page.get("incomplete")
             for one in page["jobs"]:
                 yield one
             if page["next"] is None:
-                return
+                break
             cursor = [("cursor", page["next"])]
+        if gap and not partial:
+            raise archive_incomplete("list jobs", gap)
 
     async def queue(self, name: str) -> QueueView:
         """A queue: how many of its jobs wait and run, and who paused it. One without jobs has only zeros."""

@@ -256,9 +256,11 @@ class AsyncJob(Steps, AsyncFileMethods):
         """Whether the job has no attempt left if this one fails. See `Job.is_last_attempt`."""
         return await self._runner.is_last_attempt()
 
-    async def publish(self, event: str, value: Any = None, *, key: EventKey | None = None) -> EventPublished:
+    async def publish(
+        self, event: str, value: Any = None, *, key: EventKey | None = None, partial: bool = False
+    ) -> EventPublished:
         """Publishes an event with this value. See `Job.publish`."""
-        return await self._publish(event, value, key)
+        return await self._publish(event, value, key, partial)
 
     def write(self, output: str | bytes) -> Awaitable[None]:
         """Adds to the output of the job, also from callbacks and threads. Awaiting it is optional: that keeps a fast

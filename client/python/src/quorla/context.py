@@ -245,7 +245,7 @@ class Steps:
     def _expense(self, amount: Amount, on: str | None, paid: bool, **tokens: int) -> dict[str, Any]:
         return {"amount": to_money(amount), "on": on, "paid": paid, **tokens}
 
-    async def _publish(self, event: str, value: Any, key: EventKey | None) -> EventPublished:
+    async def _publish(self, event: str, value: Any, key: EventKey | None, partial: bool) -> EventPublished:
         await self._runner.defaults.record()
         content = [event, value] if key is None else [event, value, key_text(key)]
         digest = hashlib.sha256(values.describe(content).encode()).hexdigest()
@@ -253,7 +253,7 @@ class Steps:
         await self._runner.order.journal.commit()
         client = AsyncClient.over(self._runner.link)
         once = f"{self.id}-{digest}-{count}"
-        return await client.publish(event, value, key=key, from_job=self.id, idempotency_key=once)
+        return await client.publish(event, value, key=key, from_job=self.id, idempotency_key=once, partial=partial)
 
     def _write(self, output: str | bytes) -> None:
         if not self._runner.awaited and not self.waits:

@@ -259,12 +259,14 @@ class Job(Steps, FileMethods):
         """
         return self._on_loop([], self._runner.is_last_attempt)
 
-    def publish(self, event: str, value: Any = None, *, key: EventKey | None = None) -> EventPublished:
+    def publish(
+        self, event: str, value: Any = None, *, key: EventKey | None = None, partial: bool = False
+    ) -> EventPublished:
         """Publishes an event with this value, for its readers and the jobs that wait for it with this `key`. It does
         not start the definition that created this job. If the function begins again and repeats the event with the same
-        value, that has no effect, as long as idempotency keys are remembered.
+        value, that has no effect, as long as idempotency keys are remembered. `partial` is as in `Client.publish`.
         """
-        return self._on_loop([], lambda: self._publish(event, value, key))
+        return self._on_loop([], lambda: self._publish(event, value, key, partial))
 
     def write(self, output: str | bytes) -> None:
         """Adds to the output of the job. `client.follow` and `quorla job logs --follow` show it at once."""

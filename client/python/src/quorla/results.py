@@ -6,7 +6,7 @@ import logging
 from itertools import takewhile
 from typing import Any
 
-from quorla.errors import Refused
+from quorla.errors import QuorlaError, Refused
 from quorla.files import large
 from quorla.link import Link
 from quorla.types import EventPublished, JobView
@@ -49,14 +49,16 @@ def warn_of_changes(job: JobView) -> None:
         log.warning("the result of %s (job %s) was not cached: %s", job["name"], job["id"], job["not_cached"])
 
 
-def warn_of_unstarted(event: str, published: EventPublished) -> None:
-    """Logs the readers of an event that got no run, although they are not paused."""
+def check_reached_all(event: str, published: EventPublished) -> None:
+    """Raises if a reader of an event did not get it, although it is not paused."""
+    missed = [f"{name} (outside of this token's limits)" for name in published.get("left_out", [])]
+    missed += [f"{name} (over its owner's quota)" for name in published.get("over_quota", [])]
     if published.get("leaves_steps_out"):
-        log.warning("the event %s did not wake some jobs: they are outside of this token's limits", event)
-    if names := published.get("left_out"):
-        log.warning("the event %s did not start %s: that is outside of this token's limits", event, ", ".join(names))
-    if names := published.get("over_quota"):
-        log.warning("the event %s did not start %s: the owner has used up a quota", event, ", ".join(names))
+        missed.append("some waiting jobs (outside of this token's limits)")
+    if missed:
+        message = f"the event {event} was published, but did not reach {', '.join(missed)}"
+        hint = "Don't publish it again: its other readers have it. To accept this, pass partial=True."
+        raise QuorlaError(message, code="event_missed", hint=hint, problem=dict(published))
 
 
 def warn_of_kept(job: JobView, from_step: str | None) -> None:

@@ -10,6 +10,7 @@ from urllib.parse import quote, urlencode
 from quorla import values
 from quorla.administration import filter_query
 from quorla.costs import Costs
+from quorla.errors import QuorlaError
 from quorla.files import Store, large
 from quorla.payload import to_bytes
 from quorla.types import JobValue, SearchMatch, SearchPage
@@ -46,14 +47,16 @@ class Search(Costs):
         lines_max: int | None = None,
         labels: Mapping[str, str] | None = None,
         archive: bool = False,
+        partial: bool = False,
         **filters: str | int,
     ) -> AsyncGenerator[SearchMatch, None]:
         """The lines with this text in jobs, as they are found, the newest job first. `parts` are some of name, error,
-        input, result and output. Each job gives `lines_max` lines, by default 10. Filters are those of `list`.
+        input, result and output. Each job gives `lines_max` lines, by default 10. The rest is as in `list`.
 
         What could not be searched is logged to the logger `quorla`. `search_pages` has it as data.
         """
         warned: set[str] = set()
+        gap = None
         pages = self.search_pages(
             text,
             regex=regex,
@@ -68,8 +71,11 @@ class Search(Costs):
             for warning in sorted(_warnings(page) - warned):
                 log.warning("search jobs: %s", warning)
                 warned.add(warning)
+            gap = gap or page.get("incomplete")
             for one in page["matches"]:
                 yield one
+        if gap and not partial:
+            raise archive_incomplete("search jobs", gap)
 
     async def search_pages(
         self,
@@ -102,6 +108,11 @@ def root(archive: bool) -> str:
     return "/v1/archive" if archive else "/v1"
 
 
+def archive_incomplete(attempt: str, why: str) -> QuorlaError:
+    """The error at the end of a list or search that may lack jobs."""
+    return QuorlaError(f"{attempt}: {why}", code="archive_incomplete", hint="To accept this, pass partial=True.")
+
+
 def _warnings(page: SearchPage) -> set[str]:
     warnings = {
         f"the node {silent['node']} did not answer ({silent['reason']}), so matches may be missing"
@@ -114,6 +125,4 @@ def _warnings(page: SearchPage) -> set[str]:
         warnings.add("some inputs were left out: they need a token with the permission for inputs")
     if page["jobs_with_more"]:
         warnings.add("some jobs have more matching lines than lines_max")
-    if why := page.get("incomplete"):
-        warnings.add(why)
     return warnings

@@ -377,11 +377,15 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
   }
 
   /** Publishes an event. If the function begins again and repeats it, readers get it once. */
-  publish(event: string, value?: unknown, { key }: { key?: EventKey } = {}): Promise<EventPublished> {
+  publish(
+    event: string,
+    value?: unknown,
+    { key, partial }: { key?: EventKey; partial?: boolean } = {},
+  ): Promise<EventPublished> {
     const mark = digest([event, encode(value, "value"), ...(key === undefined ? [] : [keyText(key)])]);
     const count = this.#published.get(mark) ?? 0;
     this.#published.set(mark, count + 1);
-    const options = { key, fromJob: this.id, idempotencyKey: `${this.id}-${mark}-${count}` };
+    const options = { key, partial, fromJob: this.id, idempotencyKey: `${this.id}-${mark}-${count}` };
     return this.store.during(async () => {
       // A job that can't have steps does not begin again after them either.
       await this.#runner.defaults.settle()?.catch(() => {});

@@ -78,12 +78,12 @@ pub struct UpdatePolicy {
     pub ask: bool,
     /// Milliseconds within which the next instance must be ready, or else the update is rolled back. Default: 600,000.
     pub deadline_ms: u64,
-    /// Milliseconds for which calls that have begun can continue on the old code. Default: 3,600,000.
+    /// Milliseconds for which calls that have begun can continue on the old code. Default: until they end.
     pub keep_ms: u64,
     /// Milliseconds for which an instance that is stopped can finish its requests, before it gets the signal. Default: 300,000.
     pub drain_ms: u64,
     /// Whether a job that has begun stays with its version until it ends, in place of `keep_ms`. Files say
-    /// `keep = "until-done"`. Default: false.
+    /// `keep = "until-done"`. Files and HTTP requests get it unless they have `keep_ms`, `stop_first` or `exclusive`.
     pub keep_until_done: bool,
     /// Milliseconds for which such an instance keeps its WebSockets and its responses without a length, once nothing else is
     /// open. Default: 3,000 with `stop_first` or `exclusive`, where its replacement waits for it; otherwise as `drain_ms`.
@@ -211,6 +211,15 @@ impl Definition {
     pub fn instances(mut self, instances: Instances) -> Self {
         self.instances = Some(instances);
         self
+    }
+
+    /// R105: for a definition that does not say how long old code is kept. A service keeps it until its jobs are done, unless
+    /// old code can't run beside the new.
+    pub fn keep_code_by_default(&mut self) {
+        let stops_first = self.exclusive || self.update.as_ref().is_some_and(|update| update.stop_first);
+        if self.instances.is_some() && !stops_first {
+            self.update.get_or_insert_default().keep_until_done = true;
+        }
     }
 
     /// What shows that one of its instances is ready. `None` if it does not say, and nothing else in it decides that.

@@ -31,6 +31,10 @@ pub(crate) fn read(top: &Entry<'_>, definition: &mut Definition) -> Result<(), M
     definition.exclusive = top.find("exclusive").map(|entry| entry.read()).transpose()?.unwrap_or_default();
     definition.answers_questions =
         top.find("answers_questions").map(|entry| entry.read()).transpose()?.unwrap_or_default();
+    let keep = ["keep", "keep_ms", KEEP_UNTIL_DONE].into_iter().find_map(|key| top.find("update")?.find(key));
+    if keep.is_none() {
+        definition.keep_code_by_default();
+    }
     Ok(())
 }
 
@@ -48,7 +52,7 @@ pub(crate) fn keys(definition: &Definition) -> Pairs {
     let values = [
         ("instances", definition.instances.as_ref().map(instances_value)),
         ("health", definition.health.as_ref().map(|health| Kind::Table(changed_keys(health)).into())),
-        ("update", definition.update.as_ref().map(|update| Kind::Table(changed_keys(update)).into())),
+        ("update", update_keys(definition).map(|keys| Kind::Table(keys).into())),
         ("route", definition.route.as_ref().map(|route| Kind::Table(route::keys(route)).into())),
         ("exclusive", definition.exclusive.then(|| json!(true).into())),
         ("answers_questions", definition.answers_questions.then(|| json!(true).into())),
@@ -90,6 +94,20 @@ fn update(entry: &Entry<'_>) -> Result<UpdatePolicy, Mistake> {
         keep.parse(|text| span_ms(text).map_err(|error| format!("{error}; or use \"{UNTIL_DONE}\"")))?;
     }
     table(entry, r#"{ canary = 1, watch = "1m" }"#)
+}
+
+/// Where `until-done` is the default, it is left out, and a time is always written.
+fn update_keys(definition: &Definition) -> Option<Pairs> {
+    let update = definition.update.clone().unwrap_or_default();
+    if definition.instances.is_none() || definition.exclusive || update.stop_first {
+        return definition.update.as_ref().map(changed_keys);
+    }
+    let mut keys = changed_keys(&update);
+    keys.retain(|(key, _)| key != "keep");
+    if !update.keep_until_done {
+        keys.push(("keep".to_owned(), json!(exact_span(update.keep_ms)).into()));
+    }
+    Some(keys).filter(|keys| !keys.is_empty())
 }
 
 fn is_until_done(entry: &Entry<'_>) -> bool {

@@ -18,7 +18,8 @@ fn a_web_service_and_a_worker_are_read() {
          route = { host = 'review.example.com', access = 'token', rate = '1000/min' }",
     ));
     assert_eq!(web.instances, Some(Instances { min: 2, max: 10, cpu: Some(70), ..Instances::default() }));
-    assert_eq!(web.update, Some(UpdatePolicy { canary: Some(1), watch_ms: 60_000, ..UpdatePolicy::default() }));
+    let update = UpdatePolicy { canary: Some(1), watch_ms: 60_000, keep_until_done: true, ..UpdatePolicy::default() };
+    assert_eq!(web.update, Some(update));
     assert_eq!((web.probe(), web.outlives_lease()), (Some(Probe::Http("/".into())), true));
 
     let worker =
@@ -109,5 +110,23 @@ fn keep_is_a_time_or_until_done() {
     let new = accepted(&service("instances = 1\nupdate = { keep = 'until-done' }"));
     assert_eq!(new.update, Some(UpdatePolicy { keep_until_done: true, ..UpdatePolicy::default() }));
     let lines: Vec<String> = changes(Some(&old), &new).iter().map(ToString::to_string).collect();
-    assert_eq!(lines, [r#"~ update.keep = "2h" -> "until-done""#]);
+    assert_eq!(lines, [r#"- update.keep = "2h""#]);
+}
+
+#[test]
+fn old_code_is_kept_until_its_jobs_are_done_wherever_that_is_possible() {
+    for (keys, is_kept) in [
+        ("", true),
+        ("update = { batch = 2 }", true),
+        ("update = { keep = '1h' }", false),
+        ("update = { keep_ms = 5 }", false),
+        ("update = { stop_first = true }", false),
+        ("exclusive = true", false),
+    ] {
+        let definition = accepted(&service(&format!("instances = 1\n{keys}")));
+        assert_eq!(definition.update.as_ref().is_some_and(|update| update.keep_until_done), is_kept, "{keys}");
+        assert_eq!(accepted(&as_toml(&definition)), definition, "{keys}");
+    }
+    let stored = Definition { update: None, ..accepted(&service("instances = 1")) };
+    assert_eq!(accepted(&as_toml(&stored)).update, Some(UpdatePolicy::default()), "a stored one keeps its hour");
 }

@@ -48,7 +48,7 @@ impl DependentJobs {
             true => format!("{jobs} will continue on the new code, because old instances stop first"),
             false => format!(
                 "{jobs} may outlast `keep` ({}), and would then continue on the new code; \
-                 set update = {{ keep = \"until-done\" }}",
+                 leave `keep` out, and they stay on their version",
                 exact_span(keeping.policy.keep_ms)
             ),
         });

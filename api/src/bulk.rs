@@ -22,6 +22,9 @@ pub struct ChangeJobs {
     pub dry_run: bool,
     /// Repeating the request with the same key changes no job twice.
     pub idempotency_key: Option<String>,
+    /// For retries: as in [`crate::RetryRun`].
+    #[serde(default)]
+    pub rerun_failures: bool,
 }
 
 /// What is done to each job that matches.

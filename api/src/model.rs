@@ -14,7 +14,8 @@ use serde::{Deserialize, Serialize};
 pub use check::{ModelsFault, ModelsPlace};
 pub use request::{
     AskModel, BreakerState, CallingAttempt, ModelEndpoint, ModelHead, ModelList, ModelPage, ModelPart, ModelReply,
-    ModelRequest, ModelTranscript, ModelView, NotRecorded, ProviderHealth, ProviderView, ReadModel, Recorded,
+    ModelRequest, ModelStep, ModelTranscript, ModelView, NotRecorded, ProviderHealth, ProviderView, ReadModel,
+    Recorded,
 };
 
 use crate::cost::{Money, Price};

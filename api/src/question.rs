@@ -74,4 +74,16 @@ pub struct QuestionView {
     /// The event that answers it, if no person does.
     #[serde(default)]
     pub event: Option<EventTopic>,
+    /// The event that has answered it.
+    #[serde(default)]
+    pub received: Option<ReceivedEvent>,
+}
+
+/// When the event that a step has got was published. In a race, the earlier event wins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ReceivedEvent {
+    /// The time, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// Its number among the events of its team.
+    pub number: u64,
 }

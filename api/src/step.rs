@@ -3,6 +3,7 @@
 mod local;
 mod order;
 mod replay;
+mod stop;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,6 +11,9 @@ use serde::{Deserialize, Serialize};
 pub use local::{LocalStep, LocalStepRun};
 pub use order::{OrderRecorded, RecordOrder};
 pub use replay::{LeaveOutSteps, RecordedStep, ReplayPage, ReplaySteps, StepsLeftOut};
+pub use stop::{
+    CHECK_AGAIN, CONTINUE, NextEffect, STOP_PREFIX, USE_RECORDED, is_stop, join_fingerprint, split_fingerprint,
+};
 
 use crate::cost::Cost;
 use crate::ids::JobId;
@@ -90,10 +94,10 @@ pub struct RunStep {
     #[serde(default)]
     pub undo: Option<Box<JobRequest>>,
     /// Any text by which the program recognises this request in a [`ReplayPage`]; at most `limits::FINGERPRINT_BYTES_MAX`.
+    /// What follows an `@` stands for the program's code: other code may add steps before this one.
     #[serde(default)]
     pub fingerprint: Option<String>,
-    /// Whether the program uses a failure of the step as its result. Then the step does not run again in a later attempt, if
-    /// a further step was requested since its failure.
+    /// Whether a failure of the step is kept once any task of the program has started another effect.
     #[serde(default)]
     pub keeps_failure: bool,
 }

@@ -26,6 +26,7 @@ use quorla_ledger::record::{ClusterRecord, Stored};
 use quorla_ledger::tables::CLUSTER;
 use quorla_ledger::trust::NewRoot;
 use quorla_ledger::units::Millis;
+use quorla_ledger::version::NEVER_ALWAYS_ASKS;
 use quorla_ledger::{Ledger, Records};
 use quorla_platform::transport::Peer;
 use quorla_sealing::NodeKeys;
@@ -142,7 +143,7 @@ impl Inheritance {
         let leader = LeaderId { term: former.map_or(0, |last| last.leader_id.term) + 1, node_id: index };
         let write_error = || StartError::io("begin a new generation in", &path);
         let storage = successor.storage;
-        let commands = first_entry(&successor, leader);
+        let commands = first_entry(&successor, leader, state.inspect(Ledger::command_version));
         let members = members_entry(successor.clone(), leader);
         let mut last_log_id = members.log_id;
         for entry in [commands, members] {
@@ -169,10 +170,12 @@ impl Inheritance {
     }
 }
 
-/// The entry that begins the generation in the ledger. Ledger time continues from the copy's.
-fn first_entry(successor: &Successor, leader_id: LeaderId) -> Entry {
+/// The entry that begins the generation in the ledger. Ledger time continues from the copy's, which uses this version.
+fn first_entry(successor: &Successor, leader_id: LeaderId, version: u8) -> Entry {
     let Successor { node, name, storage, above, root, .. } = successor.clone();
-    let begin = BeginGeneration { node, name, storage, above, root };
+    // R59: a restore is not the first command of a version.
+    let restored_at = (successor.ends_attempts && version >= NEVER_ALWAYS_ASKS).then_some(successor.now);
+    let begin = BeginGeneration { node, name, storage, above, root, restored_at };
     entry_of(&[Command::BeginGeneration(begin)], Millis(0), LogId { leader_id, index: leader_id.node_id })
 }
 

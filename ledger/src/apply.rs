@@ -36,6 +36,7 @@ mod promise;
 pub(crate) mod question;
 mod receive;
 pub(crate) mod request;
+mod restore;
 pub(crate) mod retry;
 pub(crate) mod run;
 mod run_data;

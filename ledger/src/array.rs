@@ -24,8 +24,9 @@ use crate::{
     ids::{JobId, NodeId, Principal, TeamId},
     limits::{LOST_ATTEMPTS_MAX, TASKS_RETRYING_MAX},
     outcome::{Deadline, Failure},
-    record::{AttemptRecord, JobRecord, JobState, Pause},
-    spec::{After, Demand, RetryPolicy, Timeouts},
+    question::Question,
+    record::{AttemptRecord, JobExtras, JobRecord, JobState, Pause},
+    spec::{After, Demand, Restart, RetryPolicy, Timeouts},
     team::FairTurn,
     units::{Bytes, Millis},
 };
@@ -77,6 +78,9 @@ pub struct ArrayRecord {
     /// Set if it has a parent in a trace.
     #[serde(default)]
     pub trace: Option<quorla_api::Lineage>,
+    /// Whether its tasks have `restart = never` (R154).
+    #[serde(default)]
+    pub runs_once: bool,
 }
 
 /// The progress of an array.
@@ -202,6 +206,9 @@ pub struct TaskRecord {
     /// See [`Demand::is_suspect`].
     #[serde(default)]
     pub is_suspect: bool,
+    /// See [`JobExtras::settled_in`].
+    #[serde(default)]
+    pub settled_in: u16,
 }
 
 /// Items that are being uploaded for an array.
@@ -238,6 +245,15 @@ impl ArrayRecord {
     /// A task as a job's record.
     #[must_use]
     pub fn task(&self, index: u32, task: TaskRecord) -> JobRecord {
+        let extras = self.runs_once.then(|| {
+            let question = matches!(task.state, JobState::Asked { .. }).then(Question::whether_done);
+            Box::new(JobExtras {
+                restart: Restart::Never,
+                question,
+                settled_in: task.settled_in,
+                ..JobExtras::default()
+            })
+        });
         JobRecord {
             id: self.id.task_at(index),
             principal: self.principal,
@@ -262,7 +278,7 @@ impl ArrayRecord {
             cancel_reason: task.cancel_reason,
             kept_bytes: task.kept_bytes,
             paused: None,
-            extras: None,
+            extras,
         }
     }
 
@@ -365,6 +381,7 @@ impl TaskRecord {
             cancel_reason: record.cancel_reason.clone(),
             kept_bytes: record.kept_bytes,
             is_suspect: record.demand.is_suspect,
+            settled_in: record.settled_in(),
         }
     }
 
@@ -381,6 +398,7 @@ impl TaskRecord {
             cancel_reason: None,
             kept_bytes: Bytes(0),
             is_suspect: false,
+            settled_in: 0,
         }
     }
 }

@@ -163,7 +163,7 @@ impl From<CostRefusal> for Refusal {
 /// Point look-ups, in a transaction or in a view.
 pub type Read<'r> = &'r dyn Fn(&[u8]) -> Option<Vec<u8>>;
 
-fn record<T: serde::de::DeserializeOwned>(read: Read<'_>, key: &[u8]) -> Option<T> {
+pub(crate) fn record<T: serde::de::DeserializeOwned>(read: Read<'_>, key: &[u8]) -> Option<T> {
     let crate::record::Stored::V1(record) = crate::codec::decode(&read(key)?).expect("a stored record can be decoded");
     Some(record)
 }

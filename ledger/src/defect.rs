@@ -89,6 +89,10 @@ pub enum Defect {
     InterruptedStepIsForgotten,
     /// A retry from a step takes the results of that step and the later ones.
     VoidStepStands,
+    /// A failed step runs again although its program has acted on the failure.
+    KeptFailureRunsAgain,
+    /// In a retry, a step that has succeeded runs again with another input, and no person is asked.
+    ChangedStepRunsAgain,
     /// A job with a cache time runs although an equal one does.
     EqualJobsRunTwice,
     /// Jobs that wait for an equal one are not looked at when it ends.

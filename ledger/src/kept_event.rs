@@ -115,6 +115,9 @@ pub struct EventReceipt {
     pub position: u64,
     /// Whether the program has not used it, so that a later step gets it.
     pub is_given_back: bool,
+    /// When the event was published (R151).
+    #[serde(default)]
+    pub event: Option<quorla_api::ReceivedEvent>,
 }
 
 /// The place of a waiting step among those of its topic. The steps of one job are neighbours, the oldest first.
@@ -188,6 +191,12 @@ impl JobRecord {
     #[must_use]
     pub fn awaited_event(&self) -> Option<&AwaitedEvent> {
         self.question()?.event.as_deref()
+    }
+
+    /// The event that such a step has got.
+    #[must_use]
+    pub fn received_event(&self) -> Option<quorla_api::ReceivedEvent> {
+        self.awaited_event()?.receipt?.event
     }
 
     /// The topic of such a step.

@@ -46,6 +46,11 @@ pub struct Answer {
 }
 
 impl Question {
+    /// Asks whether a job that must not run twice has done its work.
+    pub(crate) fn whether_done() -> Box<Self> {
+        Box::new(Self { answers: vec![DONE.to_owned(), NOT_DONE.to_owned()], ..Self::default() })
+    }
+
     /// Whether it is a sleep, which only its timer answers.
     #[must_use]
     pub fn is_sleep(&self) -> bool {
@@ -97,9 +102,14 @@ impl JobRecord {
 
     /// R42: it is unknown whether the job has done its work, so it waits until a person decides.
     pub(crate) fn unsettled(&mut self, since: Millis) -> JobState {
-        let question = Question { answers: vec![DONE.to_owned(), NOT_DONE.to_owned()], ..Question::default() };
-        self.extras.get_or_insert_default().question = Some(Box::new(question));
+        self.extras.get_or_insert_default().question = Some(Question::whether_done());
         JobState::Asked { since }
+    }
+
+    /// See [`crate::record::JobExtras::settled_in`].
+    #[must_use]
+    pub fn settled_in(&self) -> u16 {
+        self.extras.as_ref().map_or(0, |extras| extras.settled_in)
     }
 
     pub(crate) fn question_mut(&mut self) -> Option<&mut Question> {

@@ -260,7 +260,7 @@ pub struct RequestRecord {
     pub key: Option<[u8; 16]>,
     /// The reply that it got.
     pub reply: Reply,
-    /// The job that repeats it whenever it begins again. It is remembered while that job lives. Since version 4.
+    /// The job that repeats it whenever it begins again. It is remembered while that job or its retry may do so. Since version 4.
     #[serde(default)]
     pub kept_for: Option<JobId>,
 }
@@ -330,6 +330,20 @@ pub struct MetaRecord {
     /// The counters of erasures.
     #[serde(default)]
     pub erasures: crate::erasure::Erasures,
+    /// The last restore from a backup.
+    #[serde(default)]
+    pub restore: Option<LastRestore>,
+}
+
+/// A restore from a backup. Work that the backup has as waiting may have run before it (R154).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastRestore {
+    /// When it was made.
+    pub at: Millis,
+    /// The last rank that the backup has given to a job.
+    pub order: u64,
+    /// The generation that it has begun.
+    pub generation: u16,
 }
 
 impl AttemptRecord {

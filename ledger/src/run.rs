@@ -143,6 +143,13 @@ impl PlannedStep {
         Self { name, spec, tasks: None, awaited: 0, when: When::Success, condition: None, sources: None, output: None }
     }
 
+    /// Whether it has no input of its own, and takes none from another step.
+    pub(crate) fn takes_input_of_run(&self) -> bool {
+        let program = &self.spec.program;
+        let has_source = self.sources.as_ref().is_some_and(|sources| sources.input.is_some());
+        program.stdin.is_empty() && program.options.large_input.is_none() && !has_source
+    }
+
     /// Whether it waits for the step at this position.
     #[must_use]
     pub const fn awaits(&self, position: usize) -> bool {

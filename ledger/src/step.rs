@@ -6,12 +6,14 @@
 
 pub(crate) mod effect;
 mod flow;
+mod recorded;
 pub(crate) mod verdict;
 
 use serde::{Deserialize, Serialize};
 
 pub use effect::{CalledOff, FailedUndo};
 pub use flow::{CleanUp, CleanUpStage, EarlierSteps, Flow, LOCAL, Occasion, Reopening, STOPS_ALL};
+pub use recorded::{PassedOver, RecordedSteps, Stop, step_label};
 pub use verdict::KnownStep;
 
 use crate::{
@@ -84,6 +86,9 @@ pub struct ListNotes {
     /// Steps that a person has asked to repeat. Each runs afresh when it is requested again.
     #[serde(default)]
     pub voided: Vec<Reopening>,
+    /// Whether a request to a model has got its recorded answer although its instructions or tools had changed (R150).
+    #[serde(default)]
+    pub has_reused_turns: bool,
 }
 
 /// A step in its list.
@@ -127,6 +132,15 @@ pub struct StepMarks {
     /// The length of the list's order when it was first requested. A retry from this step forgets the rest.
     #[serde(default)]
     pub order_bytes: u32,
+    /// The job whose failure the program has acted on (R149): this step's, or an earlier one that a person had run again.
+    #[serde(default)]
+    pub kept_failure: Option<JobId>,
+    /// See [`crate::command::StepTerms::keeps_failure`].
+    #[serde(default)]
+    pub keeps_failure: bool,
+    /// The latest retry of its undo (R153).
+    #[serde(default)]
+    pub undo_retry: Option<JobId>,
 }
 
 /// The answer to a request for a step that has no job yet.
@@ -214,9 +228,19 @@ impl StepList {
     /// for steps that older commands have recorded, for which it is not known.
     #[must_use]
     pub fn is_left_out(&self, number: u32, step: &StepRecord, fence: Fence) -> bool {
-        let unused = self.notes.as_ref().filter(|notes| notes.fence == fence).and_then(|notes| notes.unused.as_ref());
-        let was_replayed = unused.is_some_and(|unused| unused.binary_search(&number).is_err());
+        let was_replayed = self.unused_by(fence).is_some_and(|unused| unused.binary_search(&number).is_err());
         step.marks.as_ref().is_some_and(|marks| !marks.is_clean_up && marks.fence != fence) && !was_replayed
+    }
+
+    /// Whether this attempt has fetched the steps, and has reported none as unused.
+    #[must_use]
+    pub fn is_all_used(&self, fence: Fence) -> bool {
+        self.unused_by(fence).is_some_and(<[u32]>::is_empty)
+    }
+
+    /// See [`ListNotes::unused`].
+    fn unused_by(&self, fence: Fence) -> Option<&[u32]> {
+        self.notes.as_ref().filter(|notes| notes.fence == fence)?.unused.as_deref()
     }
 }
 

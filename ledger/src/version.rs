@@ -109,6 +109,13 @@ pub const DUE_TIMES_GIVEN: u8 = 5;
 pub const EVENT_RUNS_COUNTED: u8 = 5;
 /// From this version on, a definition is stored with the names of its overlays. Before, the node leaves them out.
 pub const OVERLAYS_RECORDED: u8 = 5;
+/// From this version on, a step that has run is replaced only if a person agrees, and failures are kept once the program has acted
+/// on them (R147 to R150).
+pub const SEEN_IS_FINAL: u8 = 5;
+/// From this version on, a retry continues the events and the spending of its job, mixes no inputs, and repeats no undo (R152, R153).
+pub const RETRIES_CONTINUE: u8 = 5;
+/// From this version on, `restart = never` also holds for tasks, and after a restore (R154).
+pub const NEVER_ALWAYS_ASKS: u8 = 5;
 const _: () = assert!(OLDEST_VERSION <= COMMAND_VERSION, "this build knows it");
 
 impl Ledger {

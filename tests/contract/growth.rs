@@ -8,6 +8,7 @@ mod networks;
 mod promises;
 mod services;
 mod steps;
+mod stops;
 mod teams;
 
 use quorla_actors::messages::{ToLeader, Work};
@@ -82,7 +83,7 @@ fn each_row_of_the_table_is_about_a_type_that_an_older_version_can_read() {
     samples.extend(models.iter().map(|sample| &**sample));
     let cached = cached();
     samples.extend(cached.iter().map(|sample| &**sample));
-    let promises = promises::samples();
+    let promises: Vec<_> = promises::samples().into_iter().chain(stops::samples()).collect();
     samples.extend(promises.iter().map(|sample| &**sample));
     let limits = limits::samples();
     samples.extend(limits.iter().map(|sample| &**sample));

@@ -24,6 +24,7 @@ mod messages;
 mod mixed;
 mod network;
 mod node;
+mod orders;
 mod planted;
 mod pools;
 mod processes;

@@ -227,6 +227,10 @@ pub struct RetryOptions {
     pub latest: bool,
     /// It starts even if the jobs in its `after` have not ended in the required way.
     pub ignore_after: bool,
+    /// Steps whose failures the job has acted on run again.
+    pub rerun_failures: bool,
+    /// Another budget. What the job has spent counts toward it.
+    pub budget: Option<crate::Budget>,
 }
 
 /// An event to publish.

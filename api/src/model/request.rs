@@ -79,6 +79,21 @@ pub struct AskModel {
     /// Those of its headers that [`ModelEndpoint::headers`] names.
     #[serde(default)]
     pub headers: BTreeMap<String, String>,
+    /// Set if the program's library keeps track of the request.
+    #[serde(default)]
+    pub step: Option<ModelStep>,
+}
+
+/// What a library says about a request to a model that it treats like any step (R150).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ModelStep {
+    /// Tells it from equal requests of the same job, such as by the step that encloses it.
+    pub scope: String,
+    /// As in [`crate::RunStep`].
+    pub fingerprint: Option<String>,
+    /// Whether it is a turn of an agent. It then gets the recorded answer even if its instructions or tools have changed.
+    pub is_turn: bool,
 }
 
 /// The routes that ask a model.

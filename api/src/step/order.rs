@@ -20,6 +20,9 @@ pub struct RecordOrder {
     pub cancel: Vec<JobId>,
     /// Has no effect: the order is always recorded.
     pub required: bool,
+    /// Steps whose failures the program has acted on, so that they don't run again; at most `limits::LOSERS_MAX`.
+    #[serde(default)]
+    pub keep: Vec<JobId>,
 }
 
 /// The result of [`RecordOrder`].

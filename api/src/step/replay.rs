@@ -3,8 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::NextEffect;
 use crate::ids::JobId;
 use crate::payload::Payload;
+use crate::question::ReceivedEvent;
 use crate::view::JobView;
 
 /// Asks for recorded steps. From then on, they count as requested by this attempt, except those in [`LeaveOutSteps`].
@@ -30,6 +32,9 @@ pub struct ReplayPage {
     /// On the first page: the order that the program has recorded. Null if its steps began before nodes kept one.
     #[serde(default)]
     pub order: Option<String>,
+    /// The job that has begun these steps: this one, or the first one that it retries.
+    #[serde(default)]
+    pub first_job: Option<JobId>,
 }
 
 /// A step that was requested before.
@@ -59,9 +64,15 @@ pub struct RecordedStep {
     /// Its input, if that was asked for, and is not a file set.
     #[serde(default)]
     pub input: Option<Payload>,
+    /// Whether it was undone, or a person has asked to repeat it. It runs afresh when it is requested.
+    #[serde(default)]
+    pub is_void: bool,
+    /// The event that it has received.
+    #[serde(default)]
+    pub received: Option<ReceivedEvent>,
 }
 
-/// Says which recorded steps an attempt has not used, when its program has ended.
+/// Says which recorded steps an attempt has not used: before a new effect, and when its program has ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaveOutSteps {
     /// The job that requested them.
@@ -70,6 +81,9 @@ pub struct LeaveOutSteps {
     pub fence: u64,
     /// The numbers of the steps that it did not take from a [`ReplayPage`].
     pub unused: Vec<u32>,
+    /// Set if all tasks have replayed as far as they can, and one is about to start this effect.
+    #[serde(default)]
+    pub before: Option<NextEffect>,
 }
 
 /// Recorded steps that an attempt has not requested.
@@ -77,4 +91,7 @@ pub struct LeaveOutSteps {
 pub struct StepsLeftOut {
     /// Their names, such as `pay`, or `pay #2` for the second one of that name; at most `limits::STEPS_LEFT_OUT_SHOWN`.
     pub left_out: Vec<String>,
+    /// Set if the effect must not start. The program waits for this question, and then asks again.
+    #[serde(default)]
+    pub stop: Option<JobId>,
 }

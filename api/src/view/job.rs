@@ -332,6 +332,12 @@ pub struct JobView {
     /// For a call: the progress that it has reported last, in any of its listed attempts. It stays after the end.
     #[serde(default)]
     pub progress: Option<Progress>,
+    /// Failed steps that it has acted on, and that a retry does not run again. Set where a job without success is looked up.
+    #[serde(default)]
+    pub kept_failures: Vec<String>,
+    /// Whether its agent got a recorded answer of a model, although the instructions or the tools had changed.
+    #[serde(default)]
+    pub has_reused_turns: bool,
 }
 
 /// A job as a row of a list.

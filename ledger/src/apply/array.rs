@@ -196,10 +196,11 @@ impl<R: Records> Transaction<'_, R> {
         let state = ArrayState::Blocked { since: now };
         let fair = self.hot().first_turn(spec);
         let progress = ArrayProgress { fair, ..ArrayProgress::fresh(&new, state, Bytes(size.0 + new.item_bytes.0)) };
+        let runs_once = self.tasks_run_once(spec);
         let request = new.request;
         let digest = new.digest;
         self.link_retry(new.retry_of, id);
-        let record = new.record(order, now, first_event);
+        let record = new.record(order, now, first_event, runs_once);
         self.put(tables::array(id), &record);
         self.put_bytes(tables::spec(id), &bytes);
         self.hot_mut().put_array(record, progress);
@@ -231,7 +232,7 @@ impl<R: Records> Transaction<'_, R> {
 }
 
 impl NewArray<'_> {
-    fn record(self, order: u64, now: Millis, first_event: u64) -> ArrayRecord {
+    fn record(self, order: u64, now: Millis, first_event: u64, runs_once: bool) -> ArrayRecord {
         let Self { request, spec, .. } = self;
         ArrayRecord {
             id: request.id,
@@ -255,6 +256,7 @@ impl NewArray<'_> {
             item_bytes_max: self.item_bytes_max,
             run: spec.origin.and_then(|origin| origin.run),
             trace: request.trace,
+            runs_once,
         }
     }
 }

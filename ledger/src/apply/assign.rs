@@ -35,7 +35,12 @@ impl<R: Records> Transaction<'_, R> {
             return Err(Refusal::JobIsNotQueued);
         }
         self.check_place(assign, &record.placement_request())?;
-        Ok(Reply::Assigned(self.start_on(record, assign.node)))
+        Ok(self.start_as_planned(record, assign.node))
+    }
+
+    /// A job that asks a person instead has changed, but the planner learns only that it has not started.
+    pub(super) fn start_as_planned(&mut self, record: JobRecord, node: NodeId) -> Reply {
+        self.start_or_ask(record, node).map_or(Reply::Refused(Refusal::JobIsNotQueued), Reply::Assigned)
     }
 
     pub(crate) fn check_place(&self, assign: &Assign, request: &PlacementRequest<'_>) -> Result<(), Refusal> {
@@ -60,7 +65,7 @@ impl<R: Records> Transaction<'_, R> {
         let order = self.meta().order;
         let job = self.next_for(&self.hot().place(node)?, order)?;
         let record = if job.is_array() { Some(self.take_task(job)) } else { self.live_job(job) };
-        Some(self.start_on(record.expect("R5: queued jobs live"), node))
+        self.start_or_ask(record.expect("R5: queued jobs live"), node)
     }
 
     fn next_for(&self, place: &Candidate<'_>, order: u64) -> Option<JobId> {

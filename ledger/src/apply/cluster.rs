@@ -16,7 +16,7 @@ use crate::{
     ledger::{Divergence, Records},
     limits::{STORAGES_MAX, VOTERS_MAX},
     pool::PoolRefusal,
-    record::{ClusterRecord, StorageRecord},
+    record::{ClusterRecord, LastRestore, StorageRecord},
     reply::{Refusal, Reply},
     tables::{self, CLUSTER},
     trust::{Root, RootState},
@@ -111,7 +111,7 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     pub(crate) fn begin_generation(&mut self, begin: BeginGeneration) -> Outcome {
-        let BeginGeneration { node, name, storage, above, root } = begin;
+        let BeginGeneration { node, name, storage, above, root, restored_at } = begin;
         let cluster = self.cluster()?;
         root.as_ref().map_or(Ok(()), trust::check_root)?;
         let admission = AdmitStorage { node, storage };
@@ -123,6 +123,9 @@ impl<R: Records> Transaction<'_, R> {
         let generation = self.meta().generation.max(above).checked_add(1).ok_or(Refusal::StoragesAreExhausted)?;
         let admitted = self.admit_storage(&admission)?;
         self.meta().generation = generation;
+        if let Some(at) = restored_at {
+            self.meta().restore = Some(LastRestore { at, order: self.meta().order, generation });
+        }
         self.replace_node(&name, node);
         // The policy table can't express this, because its audit rows are written from an earlier version on.
         if !self.replays_before(RESTORES_AUDITED) {

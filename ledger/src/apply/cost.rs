@@ -7,6 +7,7 @@ mod wait;
 
 use quorla_api::limits::CHARGES_MAX;
 
+pub(crate) use self::budget::RetriedSpending;
 use self::{book::Amounts, wait::BudgetVerdict};
 use crate::{
     apply::{

@@ -12,9 +12,10 @@ use crate::{
     limits::{DEDUP_RECORDS_MAX, DEDUP_WINDOW, EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX},
     record::{JobRecord, RequestRecord, Stored},
     reply::{Refusal, Reply},
-    step::LOCAL,
+    step::{LOCAL, StepList},
     tables,
     units::{Bytes, Millis, to_u64},
+    version::RETRIES_CONTINUE,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -68,7 +69,7 @@ impl<R: Records> Transaction<'_, R> {
             self.forget_request(*request, &record);
             forgotten += 1;
             // R10: renewals must not keep the number of requests above its limit.
-            if !too_many && record.kept_for.is_some_and(|job| self.hot().is_live(job)) {
+            if !too_many && record.kept_for.is_some_and(|job| self.may_begin_again(job)) {
                 self.renew_request(*request, &record);
                 renewed += 1;
             }
@@ -76,6 +77,15 @@ impl<R: Records> Transaction<'_, R> {
         let meta = self.meta();
         meta.request_horizon = meta.request_horizon.max(Some(last));
         Ok(expired(forgotten))
+    }
+
+    /// R152: whether this job or its latest retry lives, or is kept after an end without success.
+    fn may_begin_again(&self, job: JobId) -> bool {
+        if self.replays_before(RETRIES_CONTINUE) || !job.is_plain() {
+            return self.hot().is_live(job);
+        }
+        let latest = self.read::<StepList>(&tables::step_list(job)).map_or(job, |list| list.holder);
+        self.hot().is_live(latest) || self.ended_job(latest).is_some_and(|record| !record.has_succeeded())
     }
 
     pub(crate) fn expire_events(&mut self, pages: &[u64]) -> Outcome {

@@ -25,7 +25,7 @@ use crate::{
     spec::{Demand, JobSpec, Restart, Timeouts, check::SpecFault},
     tables,
     units::{Bytes, Millis, to_u64},
-    version::LATE_DEFAULTS,
+    version::{LATE_DEFAULTS, NEVER_ALWAYS_ASKS},
 };
 
 /// A stored specification that has got further defaults.
@@ -50,13 +50,18 @@ impl<R: Records> Transaction<'_, R> {
         defaults.inspect(|defaults| spec.take_defaults(defaults)).is_some()
     }
 
-    /// The same for an array. Returns false if its tasks would need a `restart`, which they can't have.
+    /// The same for an array. Returns false if its tasks would need a `restart`, which they could not have before version 5.
     pub(crate) fn give_defaults_to_tasks(&self, spec: &mut JobSpec) -> bool {
         let own = spec.restart;
         let unique = spec.unique;
         self.give_defaults(spec);
         spec.unique = unique;
-        std::mem::replace(&mut spec.restart, own) == own
+        !self.replays_before(NEVER_ALWAYS_ASKS) || std::mem::replace(&mut spec.restart, own) == own
+    }
+
+    /// R154: whether the tasks of an array with this specification ask a person before they run again.
+    pub(crate) fn tasks_run_once(&self, spec: &JobSpec) -> bool {
+        spec.restart == Restart::Never && !self.replays_before(NEVER_ALWAYS_ASKS)
     }
 
     /// Before the first attempt of a call, gives it the limits with which its function was described after it was accepted.
@@ -82,6 +87,7 @@ impl<R: Records> Transaction<'_, R> {
         let mut record = ArrayRecord::clone(&former);
         record.timeouts = changed.spec.timeouts;
         record.retry.clone_from(&changed.spec.retry);
+        record.runs_once = self.tasks_run_once(&changed.spec);
         self.put(tables::array(id), &record);
         self.hot_mut().replace_array_record(record);
         self.change_array(id, |progress| progress.kept_bytes = changed.recount(progress.kept_bytes));
@@ -98,7 +104,11 @@ impl<R: Records> Transaction<'_, R> {
         self.give_defaults(&mut full);
         let spec = JobSpec {
             retry: full.retry,
-            restart: if job.is_plain() { full.restart } else { former.restart },
+            restart: if job.is_plain() || !self.replays_before(NEVER_ALWAYS_ASKS) {
+                full.restart
+            } else {
+                former.restart
+            },
             timeouts: Timeouts { attempt_ms: full.timeouts.attempt_ms, ..former.timeouts },
             kill: full.kill,
             budget: full.budget,
@@ -115,7 +125,7 @@ impl<R: Records> Transaction<'_, R> {
         Some(changed)
     }
 
-    /// Refuses an array whose tasks could run twice although their function must not.
+    /// Before version 5: refuses an array whose tasks could run twice although their function must not.
     pub(crate) fn check_tasks_may_restart(&self, spec: &JobSpec) -> Result<(), Refusal> {
         let is_call = spec.demand.calls_function() && spec.restart == Restart::OnFailure;
         if is_call && !self.give_defaults_to_tasks(&mut spec.clone()) {

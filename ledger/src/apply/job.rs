@@ -306,7 +306,7 @@ impl<R: Records> Transaction<'_, R> {
             && self.group_has_room(record.queue_name(), record.fair_turn().unwrap_or_default().group);
         match may_start.then(|| self.fast_path(&record.placement_request())).flatten() {
             Some(node) => {
-                self.start_on(record, node);
+                self.start_or_ask(record, node);
             }
             None => {
                 record.state = JobState::Queued { since: self.now() };

@@ -42,11 +42,13 @@ impl<R: Records> Transaction<'_, R> {
             }
         }
         record.state = JobState::Succeeded { at: now };
-        let is_settled = record.attempts_made > 0 || record.needs_consent();
+        let is_settled = record.attempts_made > 0 || record.needs_consent() || !job.is_plain();
         if let Some(steps) = record.extras.as_mut().filter(|_| is_settled) {
             // R42: the question was whether the job has done its work. The job keeps what it printed as its output.
             let question = steps.question.take();
             if question.and_then(|question| question.answer).is_some_and(|answer| answer.text == NOT_DONE) {
+                // R154
+                steps.settled_in = self.meta().restore.map_or(0, |restore| restore.generation);
                 record.state = JobState::Queued { since: now };
                 self.emit(Event::JobQueued(job));
             }

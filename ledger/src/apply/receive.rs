@@ -3,7 +3,7 @@
 //! A step looks for its event when it is accepted. Later, each event begins a pass over the waiting steps of its topic, which
 //! the leader continues with further commands (R8).
 
-use quorla_api::{EventPublished, as_json};
+use quorla_api::{EventPublished, ReceivedEvent, as_json};
 
 use crate::{
     apply::{Outcome, definition::DONE, transaction::Transaction},
@@ -17,6 +17,7 @@ use crate::{
     reply::Refusal,
     tables,
     units::to_u64,
+    version::SEEN_IS_FINAL,
 };
 
 /// What a topic has for a step.
@@ -28,7 +29,7 @@ enum Finding {
 }
 
 impl<R: Records> Transaction<'_, R> {
-    /// Lets a new step take an event that has come before it. Does nothing for other steps.
+    /// Lets a step take an event that has come before it. Does nothing for other steps.
     pub(super) fn begin_receive(&mut self, step: JobId) {
         let Some(topic) = self.live_job(step).and_then(|step| step.topic()) else { return };
         if !self.settle_receiver(&topic, step) {
@@ -176,10 +177,13 @@ impl<R: Records> Transaction<'_, R> {
     fn end_with_event(&mut self, mut step: JobRecord, reader: JobId, event: &KeptEvent) {
         let input = self.kept_input(step.team(), event);
         let json = as_json(&input, str::from_utf8(&input).is_ok());
+        let received = ReceivedEvent { at_ms: event.at.0, number: event.number };
+        let received = Some(received).filter(|_| !self.replays_before(SEEN_IS_FINAL));
         let question = step.question_mut().expect("a step that waits for an event is a question");
         question.answer = Some(Answer { text: String::from_utf8(json).expect("JSON is UTF-8"), by: Some(event.by) });
         if let Some(awaited) = &mut question.event {
-            awaited.receipt = Some(EventReceipt { reader, position: event.position, is_given_back: false });
+            awaited.receipt =
+                Some(EventReceipt { reader, position: event.position, is_given_back: false, event: received });
         }
         step.state = JobState::Succeeded { at: self.now() };
         self.save_job(step);

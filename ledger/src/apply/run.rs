@@ -257,9 +257,10 @@ impl<R: Records> Transaction<'_, R> {
         if let Some(origin) = &mut origin {
             (origin.run, origin.failed_steps) = (Some(run.id), failed_steps);
         }
+        let takes_input = planned.takes_input_of_run();
         let mut spec = JobSpec { origin, ..planned.spec };
         let sources = planned.sources.unwrap_or_default();
-        if spec.program.stdin.is_empty() && spec.program.options.large_input.is_none() && sources.input.is_none() {
+        if takes_input {
             match program.options.large_input {
                 Some(digest) => spec.set_large_input(digest),
                 None => spec.set_input(program.stdin.into_bytes()),
@@ -273,8 +274,15 @@ impl<R: Records> Transaction<'_, R> {
         let kind = if planned.tasks.is_some() { JobId::array_from_parts } else { JobId::from_parts };
         let own = self.own_request(run.principal, run.team(), run.seed, kind).traced(self.lineage_below(run));
         let repeated = former.map(|of| {
-            let (request, spec) = (&own.request, spec.clone());
-            let again = Repetition { request, digest: own.digest, of, spec, seed: own.seed, from_step: None };
+            let again = Repetition {
+                request: &own.request,
+                digest: own.digest,
+                of,
+                spec: spec.clone(),
+                seed: own.seed,
+                from_step: None,
+                reruns_before: run.reruns_before(),
+            };
             self.repeat(again, AssignTiming::ByPlanner)
         });
         let accepted = match (repeated, planned.tasks) {

@@ -29,7 +29,7 @@ use crate::{
     step::{Reopening, Requester, StepList, StepRecord},
     tables,
     units::{Bytes, Millis},
-    version::{CLEAN_UP, EFFECTS_UNDONE, SKIPS_ARE_NO_PROGRESS},
+    version::{CLEAN_UP, EFFECTS_UNDONE, SEEN_IS_FINAL, SKIPS_ARE_NO_PROGRESS},
 };
 
 /// Why a step was stopped, for its history.
@@ -101,7 +101,8 @@ impl<R: Records> Transaction<'_, R> {
         let list = self.list_of(record);
         let is_left_out = |number: u32| {
             let step = self.step(record.step_list(), number);
-            let marks = step.marks.as_ref().filter(|marks| !marks.is_clean_up)?;
+            let is_stop = quorla_api::is_stop(&step.name) && !self.replays_before(SEEN_IS_FINAL);
+            let marks = step.marks.as_ref().filter(|marks| !marks.is_clean_up && !is_stop)?;
             // An attempt that times out reports no unused steps, but it must request each one that has no fingerprint.
             Some(list.is_left_out(number, &step, fence) || (marks.fingerprint.is_none() && marks.fence != fence))
         };
@@ -175,7 +176,7 @@ impl<R: Records> Transaction<'_, R> {
             // Some of its steps are gone, and would run again.
             _ if list.expires => Err(Refusal::JobIsUnknown),
             true => Err(Refusal::RetryIsLive { job: list.holder }),
-            false => Ok(Some(id)),
+            false => self.check_no_undo_is_retried(&list).map(|()| Some(id)),
         }
     }
 

@@ -17,7 +17,7 @@ use crate::{
     outcome::{Tail, Tails},
     place::PlacementRequest,
     record::{JobRecord, JobState},
-    reply::{Refusal, Reply},
+    reply::Refusal,
     spec::JobSpec,
     tables,
     units::Bytes,
@@ -38,7 +38,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         self.check_place(assign, &array.placement_request())?;
         let task = self.take_task(assign.job);
-        Ok(Reply::Assigned(self.start_on(task, assign.node)))
+        Ok(self.start_as_planned(task, assign.node))
     }
 
     /// The next task of a queued array. Tasks that wait for another attempt go before those that never ran.

@@ -34,7 +34,10 @@ use crate::{
     tables,
     team::{TeamRefusal, unless_default},
     units::Millis,
-    version::{DUE_TIMES_GIVEN, EVENT_RUNS_COUNTED, HOOK_OPTIONS, KEPT_EVENTS, ORIGIN_DETAILS, READERS_LEFT_OUT},
+    version::{
+        DUE_TIMES_GIVEN, EVENT_RUNS_COUNTED, HOOK_OPTIONS, KEPT_EVENTS, ORIGIN_DETAILS, READERS_LEFT_OUT,
+        RETRIES_CONTINUE,
+    },
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -173,7 +176,9 @@ impl<R: Records> Transaction<'_, R> {
         let reply = Reply::Definition(DefinitionOutcome::Published(Box::new(published)));
         // R10: a job may wait for days, and then repeats what it has published.
         let job = publish.from.filter(|job| !self.replays_before(KEPT_EVENTS) && !self.is_foreign(request.team, *job));
-        self.remember_for(job, request, digest, &reply);
+        // R152: so does its retry, which has the same list of steps.
+        let holder = job.and_then(|job| self.live_job(job)).filter(|_| !self.replays_before(RETRIES_CONTINUE));
+        self.remember_for(holder.map(|holder| holder.step_list()).or(job), request, digest, &reply);
         Ok(reply)
     }
 

@@ -15,7 +15,7 @@ pub struct TaskCounts {
     pub running: u32,
     /// Assigned, and to be stopped.
     pub stopping: u32,
-    /// Backing off after a failure.
+    /// Backing off after a failure, or asking a person whether it has run.
     pub backing_off: u32,
     /// Ended with exit code 0.
     pub succeeded: u32,
@@ -32,7 +32,7 @@ pub struct TaskCounts {
 pub enum TaskStage {
     /// Queued for another attempt.
     Queued,
-    /// Backs off after a failure.
+    /// Backs off after a failure, or asks a person whether it has run.
     BackingOff,
     /// Assigned.
     Running,
@@ -77,14 +77,13 @@ impl TaskCounts {
             JobState::Queued { .. } => &mut self.queued,
             JobState::Running(_) => &mut self.running,
             JobState::Stopping { .. } => &mut self.stopping,
-            JobState::BackingOff { .. } => &mut self.backing_off,
+            JobState::BackingOff { .. } | JobState::Asked { .. } => &mut self.backing_off,
             JobState::Succeeded { .. } => &mut self.succeeded,
             JobState::Failed { .. } => &mut self.failed,
             JobState::Cancelled { .. } => &mut self.cancelled,
             JobState::DeadlineExceeded { .. } => &mut self.deadline_exceeded,
             JobState::Waiting { .. }
             | JobState::Closing { .. }
-            | JobState::Asked { .. }
             | JobState::Blocked { .. }
             | JobState::RunningSteps { .. } => {
                 unreachable!()

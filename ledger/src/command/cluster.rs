@@ -47,4 +47,7 @@ pub struct BeginGeneration {
     pub above: u16,
     /// The root of a new CA. It replaces all former roots if their keys can no longer be decrypted.
     pub root: Option<NewRoot>,
+    /// Set if the copy is a backup, after which jobs may have run: the time of the restore (R154).
+    #[serde(default)]
+    pub restored_at: Option<crate::units::Millis>,
 }

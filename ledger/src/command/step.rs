@@ -35,7 +35,8 @@ pub struct RequestStep {
 /// See [`RequestStep::terms`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepTerms {
-    /// Digest of the other settings that make it a different step, besides its command, input and key.
+    /// Digest of the other settings that make it a different step, besides its command, input and key. For a request
+    /// to a model: of what may change in it (R150).
     #[serde(with = "serde_bytes")]
     pub digest: [u8; 16],
     /// The text by which the program recognises its request.
@@ -44,7 +45,8 @@ pub struct StepTerms {
     pub kind: StepKind,
     /// What undoes it (R62).
     pub undo: Option<Box<Undo>>,
-    /// Whether the program uses a failure of the step as its result (R36). It is not part of the digest.
+    /// Whether any later effect keeps a failure of the step, for programs whose tasks are not known (R149). It is not part of
+    /// the digest.
     #[serde(default)]
     pub keeps_failure: bool,
 }
@@ -108,6 +110,9 @@ pub struct RecordOrder {
     pub text: String,
     /// Steps of its job that have lost a race.
     pub cancel: Vec<JobId>,
+    /// Steps of its job whose failures the program has acted on (R149).
+    #[serde(default)]
+    pub keep: Vec<JobId>,
 }
 
 /// See [`super::Command::AnswerQuestion`].

@@ -26,6 +26,9 @@ pub struct JobSpending {
     pub warned: Option<Day>,
     /// If it is a request to a model: the charges of the last attempt that had any.
     pub charges: Vec<ChargeRecord>,
+    /// The latest retry that has continued with these amounts (R152).
+    #[serde(default)]
+    pub passed_to: Option<JobId>,
 }
 
 /// What was spent while an attempt was the latest one.

@@ -83,6 +83,9 @@ pub struct JobExtras {
     /// Set if it is unique: the digest that equal jobs have (R172).
     #[serde(default)]
     pub unique: Option<[u8; 16]>,
+    /// The generation of the last restore after which a person has let it run (R154).
+    #[serde(default)]
+    pub settled_in: u16,
 }
 
 impl JobExtras {

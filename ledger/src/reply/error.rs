@@ -155,11 +155,7 @@ impl Refusal {
                 ErrorCode::StepDiffers,
                 &format!("the program has requested this step with another input before; see job {step}"),
             )
-            .hint(
-                "Give steps that do different things different names, and request them in the same order each time. \
-                 If you have changed the program, cancel the job and retry it: changed steps then run again, and those \
-                 with `restart: never` ask first.",
-            ),
+            .hint("Give steps that do different things different names, and request them in the same order each time."),
             Self::StepsAreExhausted => {
                 error(ErrorCode::LimitExceeded, &format!("a job can have at most {STEPS_MAX} steps"))
                     .hint("A function can go on as a new job, which has no steps yet: `job.continue_as(input)`.")

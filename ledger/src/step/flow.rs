@@ -54,6 +54,9 @@ pub struct Flow {
     /// If it is a continuation, or the retry of one: the job whose cursors in events it keeps (R102). Since version 4.
     #[serde(default)]
     pub reader: Option<JobId>,
+    /// Set if a person wants its kept failures to run again (R149): those that attempts before this fence have requested.
+    #[serde(default)]
+    pub reruns_before: Option<Fence>,
 }
 
 /// The steps of the earlier runs of a program that starts from nothing. They tell which of its steps need consent (R63).
@@ -200,6 +203,11 @@ impl JobRecord {
     /// Whether its clean-up steps are to be stopped, too.
     pub(crate) fn stops_all(&self) -> bool {
         self.flow().is_some_and(|flow| flow.stops >= STOPS_ALL)
+    }
+
+    /// See [`Flow::reruns_before`].
+    pub(crate) fn reruns_before(&self) -> Option<Fence> {
+        self.flow()?.reruns_before
     }
 
     pub(crate) fn awaits_any(&self) -> bool {

@@ -196,7 +196,7 @@ fn a_retry_drops_only_conditions_that_the_job_has_passed_or_that_a_person_waives
     world.end(passed, Exit::Code(1));
     assert!(matches!(world.retry_job(alarm), Reply::Refused(Refusal::SpecIsInvalid(_))));
 
-    let options = RetryOptions { ignore_after: true, latest: false };
+    let options = RetryOptions { ignore_after: true, ..RetryOptions::default() };
     let waived = RetryFrom { options, ..RetryFrom::new(world.request(), alarm, 0) };
     let Reply::Submitted { job: waived } = world.run(DefinitionCommand::Retry(waived).into()) else {
         panic!("refused")

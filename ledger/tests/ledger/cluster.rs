@@ -111,7 +111,7 @@ fn begin(storage: u128, change: impl FnOnce(&mut BeginGeneration)) -> Command {
     let node = NodeKey([9; 32]);
     let name = "node-9".to_owned();
     let storage = StorageId(storage);
-    let mut begin = BeginGeneration { node, name, storage, above: 0, root: None };
+    let mut begin = BeginGeneration { node, name, storage, above: 0, root: None, restored_at: None };
     change(&mut begin);
     Command::BeginGeneration(begin)
 }

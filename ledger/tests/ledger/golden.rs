@@ -31,6 +31,7 @@ mod secrets;
 mod services;
 mod shared_inputs;
 mod steps;
+mod stops;
 mod takeovers;
 mod teams;
 mod traces;

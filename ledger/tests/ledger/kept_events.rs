@@ -23,7 +23,7 @@ use quorla_ledger::{
     tables::{self, Table},
     token::{TokenLimits, TokenRole},
     units::Millis,
-    version::{EVENT_RUNS_COUNTED, KEPT_EVENTS},
+    version::{EVENT_RUNS_COUNTED, KEPT_EVENTS, SEEN_IS_FINAL},
 };
 
 use crate::{
@@ -176,7 +176,13 @@ fn the_loser_of_a_race_gives_its_event_back_once() {
     _ = ["1", "2"].map(|input| world.pay("A", input));
     let loser = world.receive(job, "a", "A");
     let requester = Requester { job, fence: world.fence(job) };
-    let lose = Command::RecordOrder(RecordOrder { requester, offset: 0, text: String::new(), cancel: vec![loser] });
+    let lose = Command::RecordOrder(RecordOrder {
+        requester,
+        offset: 0,
+        text: String::new(),
+        cancel: vec![loser],
+        keep: Vec::new(),
+    });
     let got = ["b", "c"].map(|name| {
         world.run(lose.clone());
         let step = world.receive(job, name, "A");
@@ -412,4 +418,18 @@ fn what_a_job_has_published_is_not_published_again_while_it_lives() {
     world.end(job, Exit::Code(0));
     pass_a_day(&mut world);
     assert_eq!([world.count(Table::Requests), world.count(Table::Keys)], [0, 0]);
+}
+
+#[test]
+fn a_step_knows_when_its_event_was_published_so_that_the_earlier_one_wins_a_race() {
+    let mut world = World::with_events(9).at_version(SEEN_IS_FINAL);
+    world.pay("early", "1");
+    world.pay("late", "2");
+    world.pass(5);
+    let job = world.running(plain());
+    let [late, early] = ["late", "early"].map(|key| {
+        let step = world.receive(job, key, key);
+        world.job(step).received_event().map(|event| (event.at_ms, event.number)).unwrap()
+    });
+    assert!(early < late && late.0 < world.now, "{early:?} {late:?}");
 }

@@ -198,7 +198,7 @@ fn a_retry_from_a_step_forgets_the_order_since_that_step() {
         let step = world.request_kind(job, name, StepKind::Job);
         world.end(step, Exit::Code(0));
         let requester = Requester { job, fence: world.fence(job) };
-        let order = RecordOrder { requester, offset, text: text.clone(), cancel: Vec::new() };
+        let order = RecordOrder { requester, offset, text: text.clone(), cancel: Vec::new(), keep: Vec::new() };
         assert_eq!(world.run(Command::RecordOrder(order)), Reply::Recorded);
     }
     world.end(job, Exit::Code(0));

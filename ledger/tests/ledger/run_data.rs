@@ -45,7 +45,7 @@ fn revise(world: &mut World, change: impl FnOnce(&mut Template)) {
 }
 
 fn retry_on_latest(world: &mut World, run: JobId, from: Option<&str>) -> Reply {
-    let options = RetryOptions { latest: true, ignore_after: false };
+    let options = RetryOptions { latest: true, ..RetryOptions::default() };
     let retry = RetryFrom { from: from.map(str::to_owned), options, ..RetryFrom::new(world.request(), run, 0) };
     world.run(DefinitionCommand::Retry(retry).into())
 }

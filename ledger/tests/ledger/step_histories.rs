@@ -14,6 +14,7 @@ use quorla_ledger::{
     spec::{JobSpec, Restart},
     step::Requester,
     tables::Table,
+    version::SEEN_IS_FINAL,
 };
 
 use crate::{
@@ -73,7 +74,9 @@ impl Dice {
         let undo = self
             .one_in(if kind == StepKind::Local(None) { 1 } else { 3 })
             .then(|| Box::new(Undo { spec: self.spec(), digest: [self.pick(&[1, 1, 2]); 16] }));
-        asked.terms = (!self.one_in(12)).then(|| Box::new(StepTerms { kind, undo, ..StepTerms::default() }));
+        let keeps_failure = self.one_in(3);
+        asked.terms =
+            (!self.one_in(12)).then(|| Box::new(StepTerms { kind, undo, keeps_failure, ..StepTerms::default() }));
         asked
     }
 }
@@ -84,6 +87,9 @@ proptest! {
     #[test]
     fn any_history_of_steps_ends_and_leaves_nothing_behind(moves in vec(any::<u128>(), 60..160)) {
         let mut world = if moves[0] % 4 == 0 { World::with_node(6).0 } else { World::that_undoes(6) };
+        if moves[0] % 2 == 1 {
+            world.use_version(SEEN_IS_FINAL);
+        }
         world.run(Command::RegisterNode(worker(1, 1, 6, &[("plain", ""), ("queued", "")])));
         let defaults = FunctionDefaults { queue: Some("other".into()), ..FunctionDefaults::default() };
         world.describe(FunctionDescription::new("queued").defaults(defaults));

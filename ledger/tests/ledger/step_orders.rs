@@ -17,7 +17,7 @@ use crate::{build::plain, world::World};
 impl World {
     fn order_of(&self, job: JobId, offset: u32, text: &str) -> RecordOrder {
         let requester = Requester { job, fence: self.fence(job) };
-        RecordOrder { requester, offset, text: text.to_owned(), cancel: Vec::new() }
+        RecordOrder { requester, offset, text: text.to_owned(), cancel: Vec::new(), keep: Vec::new() }
     }
 
     fn append(&mut self, job: JobId, offset: u32, text: &str) -> Reply {

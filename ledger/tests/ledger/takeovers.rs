@@ -65,6 +65,7 @@ fn a_new_generation_is_stopped_only_by_a_takeover_of_another_that_is_not_earlier
         storage: StorageId(9),
         above: 1,
         root: None,
+        restored_at: None,
     }));
     for earlier_or_own in [note(1, 7), note(2, 9)] {
         assert_eq!(world.refused(earlier_or_own), Refusal::StorageIsTaken);

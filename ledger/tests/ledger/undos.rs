@@ -10,7 +10,7 @@ use quorla_ledger::{
     spec::JobSpec,
     step::{FailedUndo, Requester, StepList, StepOutcome},
     tables::{self, Table},
-    version::{EFFECTS_UNDONE, MASKED_RESULTS_REFUSED},
+    version::{EFFECTS_UNDONE, MASKED_RESULTS_REFUSED, RETRIES_CONTINUE},
 };
 
 use crate::{
@@ -212,6 +212,7 @@ fn an_announced_step_may_finish_after_a_cancel_or_a_lost_race_and_is_then_undone
                 offset: 0,
                 text: "x ".into(),
                 cancel: vec![book],
+                keep: Vec::new(),
             }));
         }
         world.lead();
@@ -275,4 +276,25 @@ fn an_undo_does_not_run_with_a_result_that_masking_has_changed() {
     world.end(job, Exit::Code(1));
     assert_eq!(world.lead(), []);
     assert_eq!(world.failed_undos(), [(world.undo_of(book), false)]);
+}
+
+#[test]
+fn an_undo_takes_effect_once_however_often_it_is_retried() {
+    let mut world = World::that_undoes(9).at_version(RETRIES_CONTINUE);
+    let (job, _, undo) = world.with_failed_undo();
+    world.lead();
+    let first = world.retried(undo);
+    for other in [undo, job] {
+        assert_eq!(world.retry_job(other), Reply::Refused(Refusal::RetryIsLive { job: first }));
+    }
+    world.end(first, Exit::Code(1));
+    assert!(
+        matches!(world.retry_job(undo), Reply::Refused(Refusal::SpecIsInvalid(_))),
+        "only its latest retry is retried"
+    );
+    let second = world.retried(first);
+    world.end(second, Exit::Code(0));
+    for done in [undo, first, second] {
+        assert!(matches!(world.retry_job(done), Reply::Refused(Refusal::SpecIsInvalid(_))));
+    }
 }

@@ -15,6 +15,7 @@ pub(super) fn samples() -> Vec<Box<dyn Sample>> {
             labels: [].into(),
             traceparent: None,
             headers: [("a".to_owned(), "b".to_owned())].into(),
+            step: Some(Default::default()),
         }),
         Box::new(ModelEndpoint::Messages),
         Box::new(ModelProvider { format: vec![ModelFormat::Anthropic], ..ModelProvider::default() }),

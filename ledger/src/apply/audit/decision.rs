@@ -124,6 +124,8 @@ pub(crate) fn retry_from(names: &dyn AuditNames, asked: &RetryFrom) -> Decision 
         .with(if asked.input.is_some() { "with another input" } else { "" })
         .with(if asked.options.latest { "on the current version" } else { "" })
         .with(if asked.options.ignore_after { "without its conditions" } else { "" })
+        .maybe("with the budget", asked.options.budget.as_ref())
+        .maybe("rerunning", asked.options.rerun_failures.then_some("kept failures"))
 }
 
 pub(crate) fn answer(names: &dyn AuditNames, given: &AnswerQuestion) -> Decision {

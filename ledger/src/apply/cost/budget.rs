@@ -1,5 +1,7 @@
 //! Sets and removes budgets, finds those that apply to a charge, and publishes their events.
 
+use std::iter::successors;
+
 use quorla_api::limits::{BUDGET_WARNING_PERCENT, BUDGETS_MAX};
 
 use super::DONE;
@@ -23,6 +25,19 @@ use crate::{
     tables,
     team::SWEPT_KEYS_MAX,
 };
+
+/// The most retries that one command follows to find the latest.
+const RETRIES_FOLLOWED_MAX: usize = 256;
+
+/// The job whose spending a retry continues.
+#[derive(Clone, Copy)]
+pub(crate) struct RetriedSpending {
+    pub(crate) of: JobId,
+    /// Whether the retry has a budget of its own.
+    pub(crate) has_budget: bool,
+    /// Whether that replaces the budgets of the job.
+    pub(crate) is_new_budget: bool,
+}
 
 /// A budget that applies to a charge.
 pub(super) struct ApplicableBudget {
@@ -90,6 +105,36 @@ impl<R: Records> Transaction<'_, R> {
         for record in self.budgets_of(team, BudgetScope::Job(job)) {
             self.forget_budget(&record.id);
             self.save_budget(BudgetRecord { id: BudgetId { scope: BudgetScope::Job(next), ..record.id }, ..record });
+        }
+    }
+
+    /// R152: passes what a job and its earlier retries have spent to the retry with this request, together with their budgets.
+    pub(crate) fn pass_spending_to_retry(&mut self, request: &Request, retried: RetriedSpending) {
+        let RetriedSpending { of, has_budget, is_new_budget } = retried;
+        let later = |job: &JobId| self.spending(*job)?.passed_to.filter(|next| self.spending(*next).is_some());
+        let last = successors(Some(of), later).take(RETRIES_FOLLOWED_MAX).last().unwrap_or(of);
+        // A job that has spent nothing still leads its next retry to this one.
+        let needs_record = has_budget && of.is_plain() && self.hot().budgets.has_costs;
+        if let Some(spending) = self.spending(last).or_else(|| needs_record.then(JobSpending::default)) {
+            let mut tallies = spending.tallies;
+            // The refund of an open charge goes to the job that has made it.
+            tallies.iter_mut().for_each(|known| known.tally.open = Money::ZERO);
+            let warned = spending.warned.filter(|_| !is_new_budget);
+            let budget = self.kept_spec(request.id).and_then(|spec| spec.budget).map(|budget| *budget);
+            self.put(tables::spending(request.id), JobSpending { tallies, budget, warned, ..JobSpending::default() });
+            for job in [of, last] {
+                let own = self.spending(job).unwrap_or_default();
+                self.put(tables::spending(job), JobSpending { passed_to: Some(request.id), ..own });
+            }
+        }
+        for record in self.budgets_of(request.team, BudgetScope::Job(last)) {
+            if !self.hot().is_live(last) {
+                self.forget_budget(&record.id);
+            }
+            if !is_new_budget || self.check_may_change(request, Some(&record)).is_err() {
+                let id = BudgetId { scope: BudgetScope::Job(request.id), ..record.id };
+                self.save_budget(BudgetRecord { id, ..record });
+            }
         }
     }
 

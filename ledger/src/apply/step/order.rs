@@ -1,4 +1,5 @@
 //! `RecordOrder`: keeps the order in which a program has seen its steps end, and cancels the losers of its races (R106).
+//! It also notes the failures that the program has acted on (R149).
 //!
 //! The order is a text that grows, until a retry from a step cuts it. The ledger does not read its entries: it belongs to the list, and is counted, taken over
 //! and removed with it.
@@ -48,7 +49,17 @@ impl<R: Records> Transaction<'_, R> {
             self.call_off_ended(id, step);
             self.cancel_loser(id, step);
         }
+        order.keep.iter().for_each(|step| self.keep_failure(id, *step));
         Ok(Reply::Recorded)
+    }
+
+    /// Does nothing to a job that is not in this list, or has not failed.
+    fn keep_failure(&mut self, list: JobId, step: JobId) {
+        let failed = self.ended_job(step).filter(|step| !step.has_succeeded());
+        let Some(of) = failed.and_then(|step| step.step_of().copied()).filter(|of| of.list == list) else { return };
+        let mut record = self.step(list, of.number);
+        record.marks.iter_mut().for_each(|marks| marks.kept_failure = Some(step));
+        self.put(tables::step(list, of.number), record);
     }
 
     /// Removes the last page of the order of a list that has no steps left, and the list with its first page.
@@ -135,6 +146,9 @@ pub(crate) fn check_order(order: &RecordOrder) -> Result<(), Refusal> {
     }
     if order.cancel.len() > LOSERS_MAX {
         return Err(invalid(format!("at most {LOSERS_MAX} steps can be cancelled at a time")));
+    }
+    if order.keep.len() > LOSERS_MAX {
+        return Err(invalid(format!("at most {LOSERS_MAX} failures can be kept at a time")));
     }
     Ok(())
 }

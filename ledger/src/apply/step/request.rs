@@ -1,6 +1,6 @@
 //! `RequestStep`: finds a step, or accepts a job for it (I17, R33). `KnownStep::verdict` decides; this file does it.
 
-use quorla_api::limits::FINGERPRINT_BYTES_MAX;
+use quorla_api::{join_fingerprint, limits::FINGERPRINT_BYTES_MAX, split_fingerprint};
 
 use super::consent::Past;
 use crate::{
@@ -24,11 +24,13 @@ use crate::{
         check::{SpecFault, name},
     },
     step::{
-        CleanUp, CleanUpStage, Flow, KnownStep, Occasion, Reopening, StepList, StepMarks, StepOf, StepOutcome,
-        StepRecord, effect::Effect, verdict::StepVerdict,
+        CleanUp, CleanUpStage, Flow, KnownStep, Occasion, RecordedSteps, Reopening, StepList, StepMarks, StepOf,
+        StepOutcome, StepRecord,
+        effect::Effect,
+        verdict::{Sequel, StepVerdict},
     },
     tables::{self, Key},
-    version::{EFFECTS_UNDONE, STEP_ORDER},
+    version::{EFFECTS_UNDONE, SEEN_IS_FINAL, STEP_ORDER},
 };
 
 /// Why a step was stopped, for its history.
@@ -59,11 +61,15 @@ impl<R: Records> Transaction<'_, R> {
         }
         let list = self.list_of(&requester);
         let number: Option<u32> = self.read(&index(&requester, &asked));
-        let Some(known) = number.map(|number| self.known_step(requester.step_list(), number)) else {
+        let Some(mut known) = number.map(|number| self.known_step(requester.step_list(), number)) else {
             let slot = StepSlot { number: list.steps, former: None, is_afresh: false, is_first: true };
             return self.begin_step(requester, asked, digest, slot);
         };
-        let mut verdict = known.verdict(&requester, &list, &asked, self.hot().defect);
+        let sequel = self.sequel(&requester, &known, &asked);
+        if let Some(marks) = known.step.marks.as_mut().filter(|_| sequel.as_ref().is_some_and(|it| it.is_acted_on)) {
+            marks.kept_failure = Some(known.job.id);
+        }
+        let mut verdict = known.verdict(&requester, &list, &asked, sequel.as_ref(), self.hot().defect);
         if !self.replays_before(EFFECTS_UNDONE) {
             verdict = known.with_effects(verdict, &requester, &asked);
         }
@@ -103,36 +109,73 @@ impl<R: Records> Transaction<'_, R> {
         self.begin_step(requester, asked, digest, slot)
     }
 
+    /// `None` before version 5.
+    fn sequel(&self, requester: &JobRecord, known: &KnownStep, asked: &RequestStep) -> Option<Sequel> {
+        if self.replays_before(SEEN_IS_FINAL) {
+            return None;
+        }
+        let read = |key: &[u8]| self.read_bytes(key);
+        let steps = RecordedSteps::of(&read, requester)?;
+        Some(Sequel {
+            is_acted_on: steps.is_acted_on(known, asked.terms.as_ref().is_some_and(|terms| terms.keeps_failure)),
+            has_later_try: steps.has_later_try(known),
+            answer: steps.stop_for_change(known.job.id).answer().map(str::to_owned),
+        })
+    }
+
     /// Answers with the job that a step has, and notes that this attempt has requested it.
     pub(super) fn confirm_step(&mut self, requester: &JobRecord, asked: RequestStep, known: KnownStep) -> Outcome {
+        // R147: a changed step that keeps its result keeps its undo too.
+        let keeps_undo = known.step.input != asked.input && known.has_held_undo();
         let KnownStep { number, mut step, job, undo: former_undo } = known;
         if let Some(terms) = asked.terms {
-            let StepTerms { digest, fingerprint, undo, .. } = *terms;
+            let StepTerms { digest, fingerprint, undo, keeps_failure, .. } = *terms;
             let before = step.marks.clone();
             let mut undo_number = before.as_ref().and_then(|marks| marks.undo);
-            if let Some(undo) = undo {
+            if let Some(undo) = undo.filter(|_| !keeps_undo) {
                 undo_number = Some(self.arm_undo(requester, number, undo_number, *undo, asked.seed)?);
             }
             step.marks = Some(StepMarks {
                 terms: digest,
-                fingerprint,
+                fingerprint: fingerprint.map(|new| self.with_recorded_code(new, before.as_ref())),
                 fence: asked.requester.fence,
                 undo: undo_number,
                 is_clean_up: job.clean_up().is_some() && !job.is_announced(),
-                is_undone: false,
                 order_bytes: before.as_ref().map_or(0, |marks| marks.order_bytes),
+                kept_failure: before.as_ref().and_then(|marks| marks.kept_failure),
+                keeps_failure: keeps_failure && !self.replays_before(SEEN_IS_FINAL),
+                ..StepMarks::default()
             });
             // R62: a retry relies on the step again, so it no longer matters that its undo has failed.
             let is_earlier = |undo: &JobRecord| undo.step_of().is_some_and(|of| of.job != requester.id);
             if let Some(undo) = former_undo.filter(|undo| job.has_succeeded() && is_earlier(undo)) {
                 self.unlist_undo(&undo);
             }
+            let is_other_turn = |marks: &StepMarks| ![digest, [0; 16]].contains(&marks.terms);
+            if job.demand.is_model_request() && before.as_ref().is_some_and(is_other_turn) {
+                let mut list = self.list_of(requester);
+                list.notes.get_or_insert_default().has_reused_turns = true;
+                self.put(tables::step_list(requester.step_list()), list);
+            }
             if step.marks != before {
                 self.put(tables::step(requester.step_list(), number), step);
             }
         }
         self.follow_requester(job.id, asked.spec.demand.node);
+        // R151: its event may have come, and wait for a pass. The program must know before it decides a race.
+        if !self.replays_before(SEEN_IS_FINAL) && job.awaited_event().is_some() {
+            self.begin_receive(job.id);
+        }
         Ok(Reply::Submitted { job: job.id })
+    }
+
+    /// R148: a step keeps the mark of the code that has first requested it.
+    fn with_recorded_code(&self, fingerprint: String, before: Option<&StepMarks>) -> String {
+        if self.replays_before(SEEN_IS_FINAL) {
+            return fingerprint;
+        }
+        let code = before.and_then(|marks| split_fingerprint(marks.fingerprint.as_deref()?).1);
+        join_fingerprint(split_fingerprint(&fingerprint).0, code)
     }
 
     /// Accepts a step, and tells the cached jobs above it what it reads.
@@ -157,8 +200,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         let has_labels = kind.as_ref().map(|_| self.inherit_labels(&requester, attempt.fence, &mut spec));
         let past = self.past(&requester, &slot, (&name, count), &spec);
-        let flow =
-            kind.as_ref().map(|kind| Box::new(slot.flow(kind, question.is_some(), attempt.fence, past.as_ref())));
+        let flow = kind.as_ref().map(|kind| Box::new(slot.flow(&requester, kind, question.is_some(), past.as_ref())));
         let is_clean_up = matches!(kind, Some(StepKind::AtEnd | StepKind::AtFailure));
         let list = slot.list_taken_over();
         let trace = self.lineage_below(&requester);
@@ -182,7 +224,7 @@ impl<R: Records> Transaction<'_, R> {
         if let Some(has_labels) = has_labels {
             list.notes_of(attempt.fence).has_labels = Some(has_labels);
         }
-        let order_bytes = slot.order_bytes(&list);
+        let inherited = slot.marks(&list);
         let former_undo = slot.former.as_ref().and_then(|former| former.step.marks.as_ref()?.undo);
         match slot.former {
             Some(former) => self.replace_step(&mut list, former.job, (!slot.is_afresh).then_some(request.id)),
@@ -197,8 +239,8 @@ impl<R: Records> Transaction<'_, R> {
             fence: attempt.fence,
             undo,
             is_clean_up,
-            is_undone: false,
-            order_bytes,
+            keeps_failure: terms.keeps_failure && !self.replays_before(SEEN_IS_FINAL),
+            ..inherited
         });
         let failed_attempts = requester.extras.as_ref().map_or(0, |extras| extras.failed_attempts);
         let record =
@@ -274,7 +316,8 @@ impl<R: Records> Transaction<'_, R> {
 
 impl StepSlot {
     /// `past` is set from version 4 on.
-    fn flow(&self, kind: &StepKind, is_question: bool, fence: Fence, past: Option<&Past>) -> Flow {
+    fn flow(&self, requester: &JobRecord, kind: &StepKind, is_question: bool, past: Option<&Past>) -> Flow {
+        let fence = requester.place().fence;
         let held = |occasion| CleanUp { occasion, stage: CleanUpStage::Held };
         let failed = self.former.as_ref().map(|former| &former.job).filter(|former| !former.has_succeeded());
         // R62: its new result may change all steps after it.
@@ -302,15 +345,21 @@ impl StepSlot {
             earlier_steps: past
                 .and_then(|past| past.steps)
                 .filter(|_| !matches!(kind, StepKind::AtEnd | StepKind::AtFailure)),
+            reruns_before: self.list_taken_over().and_then(|_| requester.reruns_before()),
             ..Flow::default()
         }
     }
 
-    fn order_bytes(&self, list: &StepList) -> u32 {
+    /// The marks that the new job takes over from the one that it replaces.
+    fn marks(&self, list: &StepList) -> StepMarks {
         let former = self.former.as_ref().filter(|former| !list.is_void(self.number, &former.step));
-        former
-            .and_then(|former| former.step.marks.as_ref())
-            .map_or(list.order_bytes().unwrap_or(0), |marks| marks.order_bytes)
+        let marks = former.and_then(|former| former.step.marks.as_ref());
+        StepMarks {
+            order_bytes: marks.map_or(list.order_bytes().unwrap_or(0), |marks| marks.order_bytes),
+            // R149: what the program did after the last failure is still recorded, so the next one is kept too.
+            kept_failure: marks.and_then(|marks| marks.kept_failure),
+            ..StepMarks::default()
+        }
     }
 
     fn list_taken_over(&self) -> Option<JobId> {

@@ -10,10 +10,12 @@ use crate::{
     ledger::Records,
     limits::{FAILED_UNDOS_NAMED_MAX, UNDO_GRACE},
     record::{JobRecord, JobState, Stored},
-    step::{CalledOff, FailedUndo, Occasion, StepList, StepRecord, effect::Effect},
+    reply::Refusal,
+    spec::check::SpecFault,
+    step::{CalledOff, CleanUpStage, FailedUndo, Occasion, StepList, StepMarks, StepRecord, effect::Effect},
     tables,
     units::{Bytes, Millis},
-    version::EFFECTS_UNDONE,
+    version::{EFFECTS_UNDONE, RETRIES_CONTINUE},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -78,7 +80,8 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn note_end_of_undo(&mut self, record: &JobRecord, at: Millis) -> Option<FailedUndo> {
         let failed = match record.flow()?.retried_undo.as_deref() {
             Some(undo) if record.has_succeeded() => {
-                self.mark_as_undone(undo);
+                // A retry of the step's job must not rely on its result any more.
+                self.mark_step_of(undo, |marks| marks.is_undone = true);
                 return None;
             }
             Some(undo) => FailedUndo { job: record.id, at, is_unknown: false, ..undo.clone() },
@@ -90,9 +93,13 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     fn failed_undo(&self, undo: &JobRecord, at: Millis) -> Option<FailedUndo> {
-        let (Occasion::Undo { step: number }, of) = (undo.clean_up()?.occasion, undo.step_of()?) else { return None };
         let has_failed = matches!(undo.state, JobState::Failed { .. } | JobState::DeadlineExceeded { .. });
-        let step = (has_failed && !self.replays_before(EFFECTS_UNDONE)).then(|| self.job_of_step(of.list, number))?;
+        (has_failed && !self.replays_before(EFFECTS_UNDONE)).then(|| self.entry_of_undo(undo, at))?
+    }
+
+    fn entry_of_undo(&self, undo: &JobRecord, at: Millis) -> Option<FailedUndo> {
+        let (Occasion::Undo { step: number }, of) = (undo.clean_up()?.occasion, undo.step_of()?) else { return None };
+        let step = self.job_of_step(of.list, number);
         Some(FailedUndo {
             job: undo.id,
             team: undo.team(),
@@ -106,12 +113,65 @@ impl<R: Records> Transaction<'_, R> {
         })
     }
 
-    /// A retry of the step's job must not rely on its result any more.
-    fn mark_as_undone(&mut self, undo: &FailedUndo) {
-        let key = tables::step(undo.list, undo.number);
-        if let Some(mut step) = self.read::<StepRecord>(&key).filter(|step| step.job == undo.step_job) {
-            step.marks.iter_mut().for_each(|marks| marks.is_undone = true);
-            self.put_uncounted(key, step);
+    /// What the retry of this ended job undoes, if the job is an undo or the retry of one. R153: only the latest of them is
+    /// retried, and only while the step's effect is still there and no program relies on it.
+    pub(crate) fn undo_to_retry(&self, former: &JobRecord) -> Result<Option<FailedUndo>, Refusal> {
+        let listed: Option<FailedUndo> = self.read(&tables::failed_undo(former.id));
+        let retried = former.flow().and_then(|flow| flow.retried_undo.as_deref());
+        let own = former.clean_up().filter(|clean_up| matches!(clean_up.occasion, Occasion::Undo { .. }));
+        if self.replays_before(RETRIES_CONTINUE) || (retried.is_none() && own.is_none()) {
+            return Ok(listed);
+        }
+        let refuse = |why: String| Err(Refusal::SpecIsInvalid(SpecFault::Invalid(why)));
+        let undo = retried.cloned().or_else(|| self.entry_of_undo(former, self.now()));
+        let marks = undo.as_ref().and_then(|undo| self.marks_of(undo));
+        if former.has_succeeded() || marks.as_ref().is_some_and(|marks| marks.is_undone) {
+            return refuse("its step is undone already, and an undo takes effect only once".to_owned());
+        }
+        let list = undo.as_ref().and_then(|undo| self.read::<StepList>(&tables::step_list(undo.list)));
+        if let Some(holder) = list.and_then(|list| self.live_job(list.holder)).filter(|job| !job.needs_no_steps()) {
+            return Err(Refusal::RetryIsLive { job: holder.id });
+        }
+        let is_skipped = own.is_some_and(|own| own.stage == CleanUpStage::Skipped);
+        match marks.map(|marks| marks.undo_retry) {
+            _ if listed.is_some() => Ok(listed),
+            Some(Some(job)) if self.hot().is_live(job) => Err(Refusal::RetryIsLive { job }),
+            Some(Some(job)) if job != former.id => {
+                refuse(format!("this undo was retried as job {job}; retry that one"))
+            }
+            Some(_) if !is_skipped => Ok(undo),
+            _ => {
+                refuse("this undo has nothing to undo: its step had no effect, is still needed, or is gone".to_owned())
+            }
+        }
+    }
+
+    /// Notes the retry that [`Self::undo_to_retry`] has allowed.
+    pub(crate) fn note_undo_retry(&mut self, undo: &FailedUndo, retry: JobId) {
+        if !self.replays_before(RETRIES_CONTINUE) {
+            self.mark_step_of(undo, |marks| marks.undo_retry = Some(retry));
+        }
+    }
+
+    /// R153: the retry of a job would rely on a step that is being undone.
+    pub(super) fn check_no_undo_is_retried(&self, list: &StepList) -> Result<(), Refusal> {
+        let failed = list.notes.iter().flat_map(|notes| &notes.failed_undos);
+        let mut retries = failed.filter_map(|undo| self.marks_of(undo)?.undo_retry);
+        retries.find(|job| self.hot().is_live(*job)).map_or(Ok(()), |job| Err(Refusal::RetryIsLive { job }))
+    }
+
+    fn step_of_undo(&self, undo: &FailedUndo) -> Option<StepRecord> {
+        self.read::<StepRecord>(&tables::step(undo.list, undo.number)).filter(|step| step.job == undo.step_job)
+    }
+
+    fn marks_of(&self, undo: &FailedUndo) -> Option<StepMarks> {
+        self.step_of_undo(undo)?.marks
+    }
+
+    fn mark_step_of(&mut self, undo: &FailedUndo, mark: impl FnMut(&mut StepMarks)) {
+        if let Some(mut step) = self.step_of_undo(undo) {
+            step.marks.iter_mut().for_each(mark);
+            self.put_uncounted(tables::step(undo.list, undo.number), step);
         }
     }
 

@@ -17,7 +17,7 @@ use super::{
     records::{PLACED, attempts, pause},
 };
 
-fn record() -> ArrayRecord {
+pub(super) fn record() -> ArrayRecord {
     ArrayRecord {
         id: job(),
         principal: Principal([1; 32]),
@@ -45,6 +45,7 @@ fn record() -> ArrayRecord {
         item_bytes_max: 12,
         run: None,
         trace: None,
+        runs_once: false,
     }
 }
 
@@ -122,6 +123,7 @@ fn records_of_arrays_keep_their_bytes() {
             cancel_reason: Some("why".into()),
             kept_bytes: Bytes(4),
             is_suspect: false,
+            settled_in: 0,
         }),
     );
     let after = After { job: job(), when: When::End };

@@ -353,6 +353,7 @@ fn about_trust() -> Vec<Command> {
             storage: StorageId(u128::MAX),
             above: 3,
             root: Some(root(None)),
+            restored_at: None,
         }),
         Command::CreateToken(CreateToken {
             person: None,

@@ -109,6 +109,7 @@ fn check_records(golden: &mut Golden) {
         budget: Some(BUDGET),
         warned: Some(DAY),
         charges: vec![ChargeRecord { fence, number: 1, is_limited: true, worst: cost, booking }],
+        passed_to: None,
     };
     golden.check("JobSpending", &spending);
 }

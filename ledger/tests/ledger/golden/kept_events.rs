@@ -70,10 +70,8 @@ fn kept_events_keep_their_bytes() {
     golden.check("Head", &KeptHead { team, last: 4, bytes: Bytes(5) });
     golden.check("Span", &TopicSpan { first: 2, next: 3 });
     golden.check("Cursor", &TopicCursor { next: 3, number: 4, returned: [2].into() });
-    golden.check(
-        "Awaited",
-        &AwaitedEvent { topic: of, receipt: Some(EventReceipt { reader: job, position: 2, is_given_back: true }) },
-    );
+    let receipt = Some(EventReceipt { reader: job, position: 2, is_given_back: true, event: None });
+    golden.check("Awaited", &AwaitedEvent { topic: of, receipt });
     for (name, key) in [
         ("KeyOfSpan", tables::topic_span(&topic)),
         ("KeyOfPosition", tables::topic_position(&topic, 2)),

@@ -18,7 +18,7 @@ use super::{Golden, commands::job};
 fn orders_and_suspects_keep_their_bytes() {
     let mut golden = Golden::read("orders_v4.hex", include_str!("orders_v4.hex"));
     let requester = Requester { job: job(), fence: Fence(300) };
-    let order = RecordOrder { requester, offset: 7, text: "=a ".into(), cancel: vec![job()] };
+    let order = RecordOrder { requester, offset: 7, text: "=a ".into(), cancel: vec![job()], keep: Vec::new() };
     golden.check("RecordOrder", &Command::RecordOrder(order));
     golden.check("ListNotes", &ListNotes { order_bytes: Some(300), ..ListNotes::default() });
     golden.check_bytes("StepOrders", &tables::step_order(job(), 0x0102));

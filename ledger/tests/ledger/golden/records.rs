@@ -176,7 +176,7 @@ const fn ended() -> JobState {
     JobState::Cancelled { at: Millis(9) }
 }
 
-fn meta() -> MetaRecord {
+pub(super) fn meta() -> MetaRecord {
     MetaRecord {
         clock: Millis(1_700_000_000_000),
         index: 2,

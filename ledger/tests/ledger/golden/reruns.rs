@@ -16,7 +16,7 @@ use super::{Golden, commands::job, definitions::request};
 #[test]
 fn options_of_retries_and_handled_events_keep_their_bytes() {
     let mut golden = Golden::read("reruns_v5.hex", include_str!("reruns_v5.hex"));
-    let options = RetryOptions { latest: true, ignore_after: false };
+    let options = RetryOptions { latest: true, ignore_after: false, rerun_failures: true, budget: None };
     golden.check("RetryFrom", &RetryFrom { options, ..RetryFrom::new(request(), job(), 7) });
     golden.check_bytes("KeyOfRetry", &tables::newest_retry(job()));
     let origin = Origin { event_number: Some(4), default_due_ms: Some(9), ..Origin::new("d", 2, Cause::Manual) };

@@ -80,6 +80,7 @@ pub(super) fn job_extras() -> JobExtras {
         workspace: None,
         budget_waits: 0,
         unique: None,
+        settled_in: 0,
     }
 }
 

@@ -104,11 +104,7 @@ impl DefinitionAnswers {
     ) -> ApiResult<DefinitionReply> {
         let ApplyDefinition { request_id, mut definition, dry_run, idempotency_key: key, if_version, drop_overlays } =
             asked;
-        definition
-            .check()
-            .and_then(|()| definition.check_new())
-            .map_err(|fault| refuse::mistake(attempt, &definition, fault))?;
-        warnings::check_meaning(attempt, &definition)?;
+        complete_and_check(attempt, &mut definition)?;
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
         self.check_overlays(&reading, &mut definition, drop_overlays)?;
         let name = &definition.name;
@@ -318,4 +314,14 @@ fn guard_answers(attempt: &str, caller: &Caller, request: &DefinitionRequest) ->
 /// The job whose token the caller has presented.
 fn job_of(caller: &Caller) -> Option<JobId> {
     if let ClientCredential::Job(job) = &caller.peer.shown { Some(job.requester.job) } else { None }
+}
+
+/// Gives a new definition its defaults, and makes the checks that need no state.
+fn complete_and_check(attempt: &str, definition: &mut Definition) -> ApiResult<()> {
+    if definition.update.is_none() {
+        definition.keep_code_by_default();
+    }
+    let checked = definition.check().and_then(|()| definition.check_new());
+    checked.map_err(|fault| refuse::mistake(attempt, definition, fault))?;
+    warnings::check_meaning(attempt, definition)
 }

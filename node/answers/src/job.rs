@@ -56,12 +56,12 @@ impl JobAnswers {
         Ok((applied_index, Reply::Job(Box::new(shown))))
     }
 
-    /// Adds the steps that the last attempt left out. This reads every step, so it is done only for jobs that have
-    /// restarted, and only when a user asks for the job.
+    /// Adds the steps that the last attempt left out, and the failures that are kept. This reads every step, so it is done
+    /// only when a user asks for the job.
     async fn add_left_out(&self, reading: Reading, shown: &mut JobView) -> ApiResult<()> {
-        if shown.steps > 0 && (shown.attempts_total > 1 || shown.retry_of.is_some()) {
-            let job = shown.id;
-            shown.left_out_steps = self.ledger.look(move || replay::left_out_by_last_attempt(&reading, job)).await?;
+        if replay::is_incomplete(shown) {
+            let mut view = shown.clone();
+            *shown = self.ledger.look(move || replay::complete(&reading, &mut view).map(|()| view)).await?;
         }
         Ok(())
     }

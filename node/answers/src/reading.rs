@@ -25,7 +25,7 @@ use quorla_ledger::{
     outcome::Tails,
     record::{DepartedRecord, JobRecord, MetaRecord, NodeRecord, Stored},
     spec::JobSpec,
-    step::{FailedUndo, StepList, StepRecord},
+    step::{FailedUndo, RecordedSteps, StepList, StepRecord},
     tables::{self, Table},
 };
 use serde::de::DeserializeOwned;
@@ -260,6 +260,15 @@ impl Reading {
     pub(super) fn list_of(&self, record: &JobRecord) -> ApiResult<Option<StepList>> {
         let list = record.extras.as_ref().and_then(|steps| steps.list);
         list.map_or(Ok(None), |list| self.record(&tables::step_list(list)))
+    }
+
+    /// Looks at the steps of a job. `None` if it has none.
+    pub(super) fn recorded_steps<T>(
+        &self,
+        record: &JobRecord,
+        look: impl FnOnce(&RecordedSteps<'_>) -> T,
+    ) -> ApiResult<Option<T>> {
+        self.whole(|read| RecordedSteps::of(read, record).map(|steps| look(&steps)))
     }
 
     /// The steps in a list from this number on, at most `max`.

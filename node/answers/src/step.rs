@@ -9,6 +9,7 @@ pub(super) mod replay;
 pub(super) mod retry;
 pub(super) mod run;
 mod spec;
+pub(super) mod stop;
 
 use std::sync::Arc;
 

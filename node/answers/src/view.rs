@@ -45,7 +45,7 @@ use self::{
     array::why_array_waits,
     cost::{add_budget, add_costs},
     course::{attempt_reason, ended_at, exit_code, outcome_of, signal},
-    waiting::{shown_pause, why_queued},
+    waiting::{shown_pause, why_queued, why_stopped},
 };
 
 /// Number of jobs that the reason of a blocked job names.
@@ -103,6 +103,7 @@ impl JobViews {
 
     fn show_with(&self, reading: &Reading, record: &JobRecord, spec: Option<JobSpec>) -> ApiResult<JobView> {
         let mut shown = self.recorded(reading, record, spec)?;
+        shown.reason = shown.reason.or(why_stopped(reading, record, shown.steps)?);
         shown.reason = shown.reason.or_else(|| why_queued(&self.ledger, record)).or_else(|| self.why_stranded(record));
         Ok(shown)
     }
@@ -115,6 +116,8 @@ impl JobViews {
         let reading = &reading.in_team(record.team());
         let list = reading.list_of(record)?;
         shown.steps = list.as_ref().map_or(0, |list| list.steps);
+        shown.has_reused_turns =
+            list.as_ref().and_then(|list| list.notes.as_ref()).is_some_and(|notes| notes.has_reused_turns);
         let pauser = record.run().and(record.paused.as_ref()).and_then(|pause| known_name(&self.ledger, pause.by));
         run::complete(reading, record, pauser.as_deref(), &mut shown)?;
         if record.updated_service().is_some() {
@@ -228,6 +231,8 @@ pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) 
         team: None,
         trace: None,
         progress: record.attempts.iter().rev().find_map(|attempt| attempt.progress.clone()).map(progress),
+        kept_failures: Vec::new(),
+        has_reused_turns: false,
     }
 }
 
@@ -251,6 +256,7 @@ fn question(record: &JobRecord, question: &Question, details: Option<Payload>) -
         answer: question.answer.as_ref().map(|answer| answer.text.clone()),
         answer_by: question.answer.as_ref().and_then(|answer| answer.by).map(fingerprint),
         event: question.event.as_ref().map(|awaited| awaited.topic.clone()),
+        received: record.received_event(),
     }
 }
 

@@ -22,7 +22,7 @@ use futures::{StreamExt as _, stream};
 use percent_encoding::percent_decode_str;
 use quorla_api::{
     AskModel, CallingAttempt, ErrorBody, ModelEndpoint, ModelHead, ModelList, ModelPage, ModelPart, ModelReply,
-    ModelRequest, ReadModel, Reply, Request, RequestId,
+    ModelRequest, ModelStep, ReadModel, Reply, Request, RequestId,
     limits::{FOLLOW_MS_MAX, MODEL_PART_BYTES_MAX, MODEL_REQUEST_BYTES_MAX},
 };
 use quorla_models::ModelError;
@@ -46,6 +46,7 @@ const NOT_OFFERED: [&str; 3] = ["completions", "responses/{*stored}", "messages/
 /// Where Anthropic's clients send their key.
 pub(super) const API_KEY: &str = "x-api-key";
 const LABELS: &str = "quorla-labels";
+const STEP: &str = "quorla-step";
 const REPLAYED: &str = "quorla-replayed";
 /// The libraries of OpenAI and of Anthropic show these as the id of the request.
 const JOB: [&str; 2] = ["x-request-id", "request-id"];
@@ -114,6 +115,7 @@ async fn complete(
 ) -> Answer<Response> {
     let attempt = calling_attempt(&parameters)?;
     let labels = labels(request.headers())?;
+    let step = step(request.headers())?;
     let retries = request.headers().get(RETRIES).and_then(|count| count.to_str().ok()?.parse().ok()).unwrap_or(0);
     let headers = passed_headers(endpoint, request.headers());
     let bytes_max = u64::try_from(MODEL_REQUEST_BYTES_MAX).expect("the limit fits 64 bits");
@@ -122,7 +124,7 @@ async fn complete(
     let mut reader = ModelResponseReader { id, asked, endpoint, read_bytes: 0, has_answer: false };
     let part = reader.send_all_but_last(body).await?;
     let traceparent = reader.asked.traceparent;
-    let request = AskModel { part, endpoint, attempt, retries, labels, traceparent, headers };
+    let request = AskModel { part, endpoint, attempt, retries, labels, traceparent, headers, step };
     reader.ask(ModelRequest::Ask(Box::new(request))).await?;
     loop {
         let page = reader.next().await?;
@@ -222,6 +224,12 @@ fn passed_headers(endpoint: ModelEndpoint, headers: &HeaderMap) -> BTreeMap<Stri
         (!lines.is_empty()).then(|| ((*name).to_owned(), lines.join(",")))
     };
     endpoint.headers().iter().filter_map(joined).collect()
+}
+
+/// From `Quorla-Step: {"scope": "", "fingerprint": "9f@3c", "is_turn": true}`.
+fn step(headers: &HeaderMap) -> Answer<Option<ModelStep>> {
+    let read = headers.get(STEP).map(|json| serde_json::from_slice(json.as_bytes())).transpose();
+    read.map_err(|error| Problem::invalid(format!("ask a model: the header Quorla-Step is invalid: {error}")))
 }
 
 /// From `Quorla-Labels: customer=acme, plan=pro`. Names and values may be percent-encoded.

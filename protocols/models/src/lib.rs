@@ -9,6 +9,7 @@
 //! failure    why a try has failed, and whose fault that is error     errors in the shape that clients read
 //! answer     an answer, and its recording                  usage     its tokens, and their price
 //! items      recent output items, which a request may name by their ids
+//! turn       a request without its instructions and tools
 //! ```
 //!
 //! It knows neither jobs nor the ledger. The node implements [`Host`], which has the keys, charges each try (R90), and
@@ -27,6 +28,7 @@ mod items;
 mod prompt;
 mod providers;
 mod stream;
+mod turn;
 mod usage;
 
 pub use answer::Answer;

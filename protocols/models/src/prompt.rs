@@ -120,6 +120,14 @@ impl Prompt {
         fields.to_json().into()
     }
 
+    /// What makes it the same turn of an agent as another request: its identity, without instructions and tools.
+    #[must_use]
+    pub fn turn(&self) -> Vec<u8> {
+        let mut fields = crate::turn::of(self.fields.clone());
+        self.format().incidental_fields().iter().for_each(|field| fields.remove(field));
+        fields.to_json()
+    }
+
     /// Those of its model's providers that speak its format.
     ///
     /// # Errors

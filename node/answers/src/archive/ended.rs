@@ -32,9 +32,7 @@ impl Archiver {
         let mut view = self.views.show(reading, job, None, "archive a job")?;
         view.submitted_by = Some(name_of(&self.ledger, principal));
         name_in_job(&self.ledger, &mut view);
-        if view.steps > 0 && (view.attempts_total > 1 || view.retry_of.is_some()) {
-            view.left_out_steps = replay::left_out_by_last_attempt(reading, job)?;
-        }
+        replay::complete(reading, &mut view)?;
         let mut input =
             JobValue { job, state: summary.state, value: None, file: None, is_json: false, bytes_omitted: 0 };
         let mut result = input.clone();

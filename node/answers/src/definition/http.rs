@@ -80,9 +80,28 @@ struct ApplyQuery {
     drop_overlays: Option<bool>,
 }
 
+/// A definition with the default of `update.keep`, which depends on its other keys.
+struct NewDefinition(Definition);
+
+impl Input for NewDefinition {
+    fn describe(operation: &mut Operation<'_>) {
+        Json::<Definition>::describe(operation);
+    }
+
+    async fn read(asked: &RequestContext, received: &mut Received) -> Answer<Self> {
+        let body = json_body(asked, received).await?;
+        let mut definition: Definition = read_json(&body)?;
+        let update = &read_json::<Value>(&body)?["update"];
+        if update["keep_ms"].is_null() && update["keep_until_done"].is_null() {
+            definition.keep_code_by_default();
+        }
+        Ok(Self(definition))
+    }
+}
+
 async fn apply(
     asked: RequestContext,
-    (Query(how), Key(idempotency_key), Json(definition)): (Query<ApplyQuery>, Key, Json<Definition>),
+    (Query(how), Key(idempotency_key), NewDefinition(definition)): (Query<ApplyQuery>, Key, NewDefinition),
 ) -> Answer<Found<Box<DefinitionApplied>>> {
     let apply = ApplyDefinition {
         request_id: asked.front().draw_request(),
@@ -284,20 +303,29 @@ async fn call_offered(asked: &RequestContext, run: StartRun) -> Answer<Submitted
 struct Rerun {
     /// A step that runs again even if it has succeeded, as do all steps that wait for it.
     from: Option<String>,
-    /// Another input for everything that runs again.
+    /// Another input. It is refused if a step that has had an effect with the old one would be kept.
     input: Option<JsonText>,
     /// For a run: use the current version of its definition, with the run's due time, parameters and input.
     latest: Option<bool>,
     /// Start it even if the jobs in its `after` have not ended in the required way.
     ignore_after: Option<bool>,
+    /// Run steps again whose failures the job has acted on.
+    rerun_failures: Option<bool>,
+    /// Another budget. What the job has spent counts toward it.
+    budget: Option<quorla_api::Budget>,
 }
 
 async fn rerun(
     asked: RequestContext,
     (JobAt(of), Key(idempotency_key), OptionalJson(how)): (JobAt, Key, OptionalJson<Rerun>),
 ) -> Answer<Accepted> {
-    let Rerun { from, input, latest, ignore_after } = how;
-    let options = RetryOptions { latest: latest.unwrap_or(false), ignore_after: ignore_after.unwrap_or(false) };
+    let Rerun { from, input, latest, ignore_after, rerun_failures, budget } = how;
+    let options = RetryOptions {
+        latest: latest.unwrap_or(false),
+        ignore_after: ignore_after.unwrap_or(false),
+        rerun_failures: rerun_failures.unwrap_or(false),
+        budget,
+    };
     let input = input.map(|input| Payload::from(input.as_str()));
     let job_id = if of.is_array() { asked.front().draw_array() } else { asked.front().draw_job() };
     let retry = RetryRun { job_id, of, from, input, idempotency_key, options };

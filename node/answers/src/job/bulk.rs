@@ -9,12 +9,12 @@ use std::{
 
 use quorla_api::{
     ChangeJobs, ChangedJob, ChangedJobs, ErrorBody, ErrorCode, JobChange, JobId, JobState, JobSummary, ListOrder,
-    ListQuery, ReadLevel, RefusedJob, Reply,
+    ListQuery, ReadLevel, RefusedJob, Reply, RetryOptions,
     limits::{LIST_ROWS_MAX, SUBMIT_MANY_JOBS_MAX},
 };
 use quorla_ledger::{
     check_stateless,
-    command::Command,
+    command::{Command, DefinitionCommand, RetryFrom},
     limits::REQUEST_AHEAD_MAX,
     outcome::StopCause,
     record,
@@ -204,7 +204,15 @@ impl Page {
                     true => JobId::array_from_parts(time_ms, random),
                     false => JobId::from_parts(time_ms, random),
                 };
-                Command::Retry { request: scope.request(id, key), job, seed: seed() }
+                let request = scope.request(id, key);
+                match self.asked.rerun_failures {
+                    true => DefinitionCommand::Retry(RetryFrom {
+                        options: RetryOptions { rerun_failures: true, ..RetryOptions::default() },
+                        ..RetryFrom::new(request, job, seed())
+                    })
+                    .into(),
+                    false => Command::Retry { request, job, seed: seed() },
+                }
             }
         }
     }

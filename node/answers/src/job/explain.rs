@@ -141,6 +141,7 @@ impl JobAnswers {
                 .among(&array::counts(progress)),
             None => QueuedStatus { why: why_array(&job), ahead: None, nodes: Vec::new() },
         };
+        standing.why = array::why_task_asks(&self.ledger, &kept).unwrap_or(standing.why);
         let budget = budget_awaited_below(&self.ledger, reading, kept.record.team(), array)?;
         standing.why.extend(budget.map(|words| format!("; {words}")));
         let queue_pause =
@@ -170,7 +171,12 @@ impl JobAnswers {
             let younger = younger.filter(|question| ledger.team_of(*question) == Some(job.team()));
             younger.take(QUESTIONS_LOOKED_AT_MAX).collect::<Vec<_>>()
         };
-        for id in self.ledger.inspect(open) {
+        for step in job.run().into_iter().flat_map(|run| &run.steps).filter_map(|step| step.job) {
+            if let Some(why) = reading.array(step)?.and_then(|kept| array::why_task_asks(&self.ledger, &kept)) {
+                return Ok(Some(why));
+            }
+        }
+        for id in self.ledger.inspect(open).into_iter().filter(|id| id.is_plain()) {
             let Some(question) = reading.job(id)?.filter(|record| record.attempts_made == 0) else { continue };
             let mut above = Some(id);
             while let Some(other) = above.filter(|other| *other != job.id) {
@@ -178,6 +184,12 @@ impl JobAnswers {
             }
             if above.is_none() {
                 continue;
+            }
+            if question.needs_consent() && question.step_of().is_none() {
+                let why = why_queued(&self.ledger, &question)
+                    .unwrap_or_default()
+                    .replace(" ID ", &format!(" {} ", id.short()));
+                return Ok(Some(if id == job.id { why } else { format!("its step {} asks: {why}", question.name) }));
             }
             if question.needs_consent() {
                 return Ok(Some(format!(

@@ -124,20 +124,22 @@ struct BulkCancel {
 struct BulkRetry {
     /// Only says which jobs would be retried.
     dry_run: bool,
+    /// Whether steps run again whose failures their jobs have acted on.
+    rerun_failures: bool,
 }
 
 async fn cancel_many(
     asked: RequestContext,
     (Query(wanted), key, OptionalJson(how)): (Query<JobsQuery>, Key, OptionalJson<BulkCancel>),
 ) -> Answer<Found<ChangedJobs>> {
-    change_many(asked, wanted, key, JobChange::Cancel { reason: how.reason }, how.dry_run).await
+    change_many(asked, wanted, key, JobChange::Cancel { reason: how.reason }, how.dry_run, false).await
 }
 
 async fn retry_many(
     asked: RequestContext,
     (Query(wanted), key, OptionalJson(how)): (Query<JobsQuery>, Key, OptionalJson<BulkRetry>),
 ) -> Answer<Found<ChangedJobs>> {
-    change_many(asked, wanted, key, JobChange::Retry, how.dry_run).await
+    change_many(asked, wanted, key, JobChange::Retry, how.dry_run, how.rerun_failures).await
 }
 
 async fn change_many(
@@ -146,9 +148,17 @@ async fn change_many(
     Key(idempotency_key): Key,
     change: JobChange,
     dry_run: bool,
+    rerun_failures: bool,
 ) -> Answer<Found<ChangedJobs>> {
     let filter = query_of(&asked, wanted, change.order()).await?;
-    let request = ChangeJobs { request_id: asked.front().draw_request(), change, filter, dry_run, idempotency_key };
+    let request = ChangeJobs {
+        request_id: asked.front().draw_request(),
+        change,
+        filter,
+        dry_run,
+        idempotency_key,
+        rerun_failures,
+    };
     Ok(Found(ask!(asked, Request::ChangeJobs(Box::new(request)), Reply::ChangedJobs)))
 }
 

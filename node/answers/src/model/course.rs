@@ -11,9 +11,10 @@ use std::{
 
 use quorla_actors::workers::OpenError;
 use quorla_api::{
-    AskModel, JobId, JobState, JobView, Lineage, ModelEndpoint, ModelHead, ModelProvider, ReadLevel,
-    backoff::ExponentialBackoff,
+    AskModel, JobId, JobState, JobView, Lineage, ModelEndpoint, ModelHead, ModelProvider, ModelStep, NextEffect,
+    ReadLevel, backoff::ExponentialBackoff,
 };
+use quorla_ledger::{command::StepTerms, step::Requester};
 use quorla_models::{Answer, ModelError, Prompt};
 use quorla_node_base::metrics;
 use quorla_node_http::openai::model_error;
@@ -29,7 +30,13 @@ use super::{
     repeats::Series,
     workers::{Claim, ModelCall},
 };
-use crate::{parts::models::current_models, scope::Scope, team::team_name, worker::not_opened};
+use crate::{
+    parts::models::current_models,
+    scope::Scope,
+    step::stop::{Clearance, Comparison, has_stops},
+    team::team_name,
+    worker::not_opened,
+};
 
 /// How long a step outlives its caller's connection, so that the library's first retry still finds it. OpenAI's libraries
 /// pause for up to 0.5 s at first, and double that up to 8 s.
@@ -57,6 +64,9 @@ struct ModelExchange<'a> {
     trace: Option<Lineage>,
     /// Set while it is a step.
     series: Option<Series>,
+    terms: StepTerms,
+    /// Whether the program's library compares it with the recorded steps.
+    is_tracked: bool,
     retries: u32,
     arrived: Instant,
     /// For the response.
@@ -116,7 +126,15 @@ impl<'a> ModelExchange<'a> {
         let above = calling.as_ref().map_or(Ok(None), |calling| calling.lineage(&reading)).map_err(model_error)?;
         let trace = asked.traceparent.map(Lineage::from).or(above);
         let requester = calling.as_ref().filter(|calling| calling.has_steps).map(|calling| calling.requester);
-        let recorder = Recorder::new(asked.endpoint, &prompt.identity(&body), models.private, requester.is_some());
+        let is_tracked = asked.step.is_some();
+        let ModelStep { scope: enclosing, fingerprint, is_turn } = asked.step.unwrap_or_default();
+        let identified = |body: &[u8]| Recorder::new(asked.endpoint, body, models.private, requester.is_some());
+        let whole = identified(&prompt.identity(&body));
+        let is_final = answers.ledger.inspect(has_stops);
+        // R150: the ledger notes if a turn is reused with another digest. Before version 5, it would refuse that.
+        let digest = whole.step_digest().filter(|_| is_turn && is_final).unwrap_or_default();
+        let terms = StepTerms { digest, fingerprint, keeps_failure: is_final && !is_tracked, ..StepTerms::default() };
+        let recorder = if is_turn { identified(&prompt.turn()) } else { whole }.within(&enclosing);
         let series = requester.zip(recorder.step_digest()).map(|(requester, digest)| Series { requester, digest });
         let input = recorder.input(body);
         let retries = asked.retries;
@@ -132,6 +150,8 @@ impl<'a> ModelExchange<'a> {
             calling,
             trace,
             series,
+            terms,
+            is_tracked,
             retries,
             arrived,
             job: None,
@@ -161,6 +181,9 @@ impl<'a> ModelExchange<'a> {
             {
                 continue;
             }
+            if !self.is_tracked {
+                self.clearance(series.requester, &draft.name, place.count).await?;
+            }
             match answers.request_model_step(self.scope, id, draft, series, place.count).await.map_err(model_error)? {
                 Some(job) if job == id => return self.ask_providers(id, claim).await,
                 Some(job) => {
@@ -176,6 +199,34 @@ impl<'a> ModelExchange<'a> {
                     self.series = None;
                 }
             }
+        }
+    }
+
+    /// R148: returns when the request may be made. If the program stops instead, its caller gets no answer.
+    async fn clearance(&self, requester: Requester, name: &str, count: u32) -> ModelResult<()> {
+        let comparison = Comparison { ledger: &self.answers.ledger, scope: self.scope, attempt: ATTEMPT, requester };
+        let next = NextEffect { name: name.to_owned(), fingerprint: None, asks_model: true };
+        let cleared = async {
+            loop {
+                match patiently(|| comparison.before_step(&next, count)).await.map_err(model_error)? {
+                    Clearance::Given => return ModelResult::Ok(()),
+                    Clearance::NotYet => {}
+                    Clearance::Stop(stop) => {
+                        if self.answers.suspend_for(requester, stop).await.map_err(model_error)? {
+                            std::future::pending::<()>().await;
+                        }
+                    }
+                }
+            }
+        };
+        // Usually this takes no time, and the step is then requested even if its caller has left.
+        let gone = async {
+            sleep(RETRY_WITHIN).await;
+            self.request.presence.gone(Duration::ZERO).await;
+        };
+        tokio::select! {
+            cleared = cleared => cleared,
+            () = gone => Err(cancelled(DISCONNECTED)),
         }
     }
 
@@ -200,7 +251,7 @@ impl<'a> ModelExchange<'a> {
         if let Some(series) = self.series {
             name = format!("{name}/{:016x}", u128::from_be_bytes(series.digest) >> 64);
         }
-        Draft { name, input: &self.input, labels: self.labels.clone(), trace: self.trace }
+        Draft { name, input: &self.input, labels: self.labels.clone(), trace: self.trace, terms: self.terms.clone() }
     }
 
     /// The response of an earlier request, once its job has ended.

@@ -7,7 +7,7 @@ use quorla_api::{
     RequestId, Wait, limits::MODEL_QUEUE_MS_MAX,
 };
 use quorla_ledger::{
-    command::{self, Command, RequestStep},
+    command::{self, Command, RequestStep, StepTerms},
     reply::{self, Refusal},
     shared_input::PartDigest,
     spec::JobSpec,
@@ -34,6 +34,8 @@ pub(super) struct Draft<'a> {
     pub(super) labels: BTreeMap<String, String>,
     /// `None` if it begins a trace.
     pub(super) trace: Option<quorla_api::Lineage>,
+    /// For a step.
+    pub(super) terms: StepTerms,
 }
 
 impl ModelAnswers {
@@ -71,7 +73,7 @@ impl ModelAnswers {
                 spec,
                 seed: seed(),
                 question: None,
-                terms: Some(Box::default()),
+                terms: Some(Box::new(draft.terms.clone())),
             }))
         };
         match self.propose_model_job(scope, &draft, command).await? {
@@ -96,6 +98,16 @@ impl ModelAnswers {
         let Some(number) = reading.record::<u32>(&number_key(list, name, count))? else { return Ok(false) };
         let step: Option<StepRecord> = reading.record(&tables::step(list, number))?;
         Ok(step.and_then(|step| step.marks).is_some_and(|marks| marks.fence == requester.fence))
+    }
+
+    /// Lets the attempt wait for a stop without a slot. Returns false if the stop has an answer already.
+    pub(super) async fn suspend_for(&self, requester: Requester, stop: JobId) -> ApiResult<bool> {
+        let command = Command::AwaitSteps(command::AwaitSteps { requester, steps: vec![stop], any: false });
+        match patiently(|| self.ledger.propose(ATTEMPT, &command)).await? {
+            reply::Reply::Refused(Refusal::StepsHaveEnded) => Ok(false),
+            reply::Reply::Refused(refusal) => Err(refusal.to_error(ATTEMPT)),
+            _ => Ok(true),
+        }
     }
 
     /// The job after its end, or after some seconds.

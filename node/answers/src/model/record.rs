@@ -59,6 +59,12 @@ impl Recorder {
         Self { is_private, identity }
     }
 
+    /// Makes it another step than equal requests with another scope.
+    pub(super) fn within(self, scope: &str) -> Self {
+        let scoped = |identity: blake3::Hash| blake3::keyed_hash(identity.as_bytes(), scope.as_bytes());
+        Self { identity: if scope.is_empty() { self.identity } else { self.identity.map(scoped) }, ..self }
+    }
+
     /// The digest that identifies the step. It does not reveal the key of the answer.
     pub(super) fn step_digest(&self) -> Option<[u8; 16]> {
         blake3::derive_key("quorla model step", self.identity?.as_bytes()).first_chunk().copied()
@@ -190,6 +196,13 @@ mod tests {
         assert_eq!(private(r#"{"b":2,"a":1}"#).decrypt(&encrypted), Some(b"forty-two".to_vec()));
         assert_eq!(private(r#"{"a": 1, "b": 3}"#).decrypt(&encrypted), None);
         assert_eq!(private("{}").decrypt("AAAA"), None);
+    }
+
+    #[test]
+    fn equal_requests_inside_different_steps_are_different_steps() {
+        let digest = |scope: &str| private("{}").within(scope).step_digest();
+        assert_eq!(digest(""), private("{}").step_digest());
+        assert!(digest("a") != digest("") && digest("a") != digest("b"));
     }
 
     #[test]

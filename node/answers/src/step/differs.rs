@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorla_api::{ErrorBody, JobId, ReadLevel, words::shell_words};
+use quorla_api::{ErrorBody, JobId, words::shell_words};
 use quorla_ledger::{
     command::{RequestStep, StepKind},
     record::JobRecord,
@@ -12,39 +12,30 @@ use quorla_ledger::{
 };
 use serde_json::Value;
 
-use crate::{scope::Scope, step::StepAnswers};
+use crate::{reading::Reading, result::ApiResult};
 
 /// Characters of a value that a message shows.
 const SHOWN_CHARS_MAX: usize = 80;
 /// Characters that it shows before the first one that differs.
 const LEADING_CHARS: usize = 30;
 
-impl StepAnswers {
-    /// The refusal `step_differs`, with the differences if the recorded step can be read.
-    pub(super) async fn tell_difference(
-        &self,
-        scope: Scope,
-        attempt: &str,
-        step: JobId,
-        asked: &RequestStep,
-    ) -> ErrorBody {
-        let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await.ok();
-        let recorded = reading.and_then(|reading| reading.job(step).ok()?.zip(reading.spec(step).ok()?));
-        let Some((record, spec)) = recorded else { return Refusal::StepDiffers { step }.to_error(attempt) };
-        let mut found = Vec::from_iter(changed("it", kind_of(&record), kind_asked(asked)));
-        found.extend(differences(&spec, &asked.spec, spec.demand.calls_function() || record.is_local()));
-        if let Some((was, is)) = record.question().zip(asked.question.as_deref()) {
-            found.extend(changed("the list of answers", &shell_words(&was.answers), &shell_words(&is.answers)));
-            found.extend(changed("who may answer", &shell_words(&was.answered_by), &shell_words(&is.answered_by)));
-            let [was, is] = [was, is]
-                .map(|asked| asked.event.as_ref().map_or_else(|| "none".to_owned(), |event| event.topic.to_string()));
-            found.extend(changed("the event", &was, &is));
-        }
-        refusal(attempt, step, &asked.name, &found)
+/// How a request differs from the step with this job, in words.
+pub(super) fn of(reading: &Reading, step: JobId, asked: &RequestStep) -> ApiResult<Vec<String>> {
+    let Some((record, spec)) = reading.job(step)?.zip(reading.spec(step)?) else { return Ok(Vec::new()) };
+    let mut found = Vec::from_iter(changed("it", kind_of(&record), kind_asked(asked)));
+    found.extend(differences(&spec, &asked.spec, spec.demand.calls_function() || record.is_local()));
+    if let Some((was, is)) = record.question().zip(asked.question.as_deref()) {
+        found.extend(changed("the list of answers", &shell_words(&was.answers), &shell_words(&is.answers)));
+        found.extend(changed("who may answer", &shell_words(&was.answered_by), &shell_words(&is.answered_by)));
+        let [was, is] = [was, is]
+            .map(|asked| asked.event.as_ref().map_or_else(|| "none".to_owned(), |event| event.topic.to_string()));
+        found.extend(changed("the event", &was, &is));
     }
+    Ok(found)
 }
 
-fn refusal(attempt: &str, step: JobId, name: &str, differences: &[String]) -> ErrorBody {
+/// The refusal `step_differs`.
+pub(super) fn refusal(attempt: &str, step: JobId, name: &str, differences: &[String]) -> ErrorBody {
     let mut error = Refusal::StepDiffers { step }.to_error(attempt);
     if !differences.is_empty() {
         let all = differences.join("; ");

@@ -1,9 +1,9 @@
 //! The HTTP routes of steps.
 
 use quorla_api::{
-    AwaitSteps, CallOutcome, JobFailure, JobId, JobRequest, LeaveOutSteps, LocalStep, LocalStepRun, OrderRecorded,
-    Payload, Question, ReadLevel, RecordOrder, ReplayPage, ReplaySteps, Reply, Request, RunStep, StepPage, StepReply,
-    StepRequest, StepRun, StepsAwaited, StepsLeftOut, StepsQuery, When, limits::STEP_WAIT_MS_MAX,
+    AwaitSteps, CallOutcome, JobFailure, JobId, JobRequest, LeaveOutSteps, LocalStep, LocalStepRun, NextEffect,
+    OrderRecorded, Payload, Question, ReadLevel, RecordOrder, ReplayPage, ReplaySteps, Reply, Request, RunStep,
+    StepPage, StepReply, StepRequest, StepRun, StepsAwaited, StepsLeftOut, StepsQuery, When, limits::STEP_WAIT_MS_MAX,
 };
 use quorla_node_http::{
     ask,
@@ -58,9 +58,10 @@ struct NewStep {
     when: Option<When>,
     /// A job that undoes the step if the step succeeds and its job does not. The cluster sets its input.
     undo: Option<Box<JobRequest>>,
-    /// Any text of up to 64 bytes by which the program recognises this request among the recorded steps.
+    /// Any text of up to 64 bytes by which the program recognises this request among the recorded steps. What follows an `@`
+    /// stands for the program's code.
     fingerprint: Option<String>,
-    /// Whether the program uses a failure of the step as its result, so that the step must not run again in a later attempt.
+    /// Whether a failure of the step is kept once any task of the program has started another effect.
     #[serde(default)]
     keeps_failure: bool,
 }
@@ -226,13 +227,15 @@ struct Unused {
     fence: u64,
     /// Their numbers.
     unused: Vec<u32>,
+    /// Set if all tasks have replayed as far as they can, and one is about to start this effect.
+    before: Option<NextEffect>,
 }
 
 async fn leave_out(
     asked: RequestContext,
     (JobAt(requester), Json(told)): (JobAt, Json<Unused>),
 ) -> Answer<Found<StepsLeftOut>> {
-    let told = LeaveOutSteps { requester, fence: told.fence, unused: told.unused };
+    let told = LeaveOutSteps { requester, fence: told.fence, unused: told.unused, before: told.before };
     match ask!(asked, Request::Step(StepRequest::LeaveOut(told)), Reply::Step) {
         StepReply::LeaveOut(left_out) => Ok(Found(left_out)),
         _ => Err(Problem::unexpected()),
@@ -255,14 +258,17 @@ struct NewOrder {
     /// Has no effect: the order is always recorded.
     #[serde(default)]
     required: bool,
+    /// The jobs of up to 32 steps whose failures the program has acted on, so that they don't run again.
+    #[serde(default)]
+    keep: Vec<JobId>,
 }
 
 async fn order(
     asked: RequestContext,
     (JobAt(requester), Json(told)): (JobAt, Json<NewOrder>),
 ) -> Answer<Found<OrderRecorded>> {
-    let NewOrder { fence, offset, text, cancel, required } = told;
-    let order = RecordOrder { requester, fence, offset, text, cancel, required };
+    let NewOrder { fence, offset, text, cancel, required, keep } = told;
+    let order = RecordOrder { requester, fence, offset, text, cancel, required, keep };
     match ask!(asked, Request::Step(StepRequest::Order(order)), Reply::Step) {
         StepReply::Order(recorded) => Ok(Found(recorded)),
         _ => Err(Problem::unexpected()),

@@ -1,6 +1,6 @@
-//! Records and reads the order in which a program has seen its steps end (R106).
+//! Records and reads the order in which a program has seen its steps end (R106), and the failures that it has acted on (R149).
 
-use quorla_api::{OrderRecorded, RecordOrder};
+use quorla_api::{OrderRecorded, ReadLevel, RecordOrder};
 use quorla_ledger::{
     command::{self, Command},
     ids::Fence,
@@ -13,7 +13,7 @@ use crate::{
     reading::Reading,
     result::{ApiResult, IndexedResult},
     scope::Scope,
-    step::StepAnswers,
+    step::{StepAnswers, stop::has_stops},
 };
 
 impl StepAnswers {
@@ -23,10 +23,15 @@ impl StepAnswers {
         scope: Scope,
         order: RecordOrder,
     ) -> IndexedResult<OrderRecorded> {
-        let RecordOrder { requester: job, fence, offset, text, cancel, required: _ } = order;
+        let RecordOrder { requester: job, fence, offset, text, cancel, required: _, mut keep } = order;
         self.check_may_suspend(attempt, scope, job).await?;
         let requester = Requester { job, fence: Fence(fence) };
-        let command = Command::RecordOrder(command::RecordOrder { requester, offset, text, cancel });
+        // R59: a library must not finish an upgrade.
+        if !keep.is_empty() && !self.ledger.inspect(has_stops) {
+            self.ledger.reach(attempt, ReadLevel::Linearizable).await?;
+            keep.retain(|_| self.ledger.inspect(has_stops));
+        }
+        let command = Command::RecordOrder(command::RecordOrder { requester, offset, text, cancel, keep });
         let change = async {
             self.ledger.change(attempt, &command).await?;
             ApiResult::Ok(OrderRecorded { recorded: true })

@@ -2,7 +2,7 @@
 
 use quorla_api::{
     AWAKE, AnswerQuestion, DONE, ErrorBody, ErrorCode, JobId, NOT_DONE, Question, QuestionAnswered, ReadLevel, Reply,
-    Request, Restart, StepReply, StepRequest,
+    Request, Restart, StepReply, StepRequest, is_stop,
 };
 use quorla_ledger::{
     command::{self, Command},
@@ -33,6 +33,7 @@ use crate::{
     refuse,
     result::{ApiResult, IndexedResult},
     scope::Scope,
+    view::array::asking_tasks,
 };
 
 /// Jobs below the named one that are searched for its question.
@@ -101,6 +102,8 @@ pub(crate) fn open_questions(
         }
         let mut steps: Vec<JobId> = ledger.inspect(|ledger| ledger.live_steps_of(above.id).collect());
         steps.extend(above.run().into_iter().flat_map(|run| &run.steps).filter_map(|step| step.job));
+        let arrays: Vec<JobId> = steps.extract_if(.., |step| step.is_array()).collect();
+        steps.extend(arrays.into_iter().flat_map(|array| asking_tasks(ledger, array)));
         for step in steps {
             unread.extend(reading.job(step)?.filter(|step| !step.state.is_ended()));
         }
@@ -163,10 +166,12 @@ fn check_who_answers(trust: &Trust, attempt: &str, caller: &Caller, record: &Job
     Ok(())
 }
 
-/// Whether it is a question of `ask` that names no one who must answer it. Only a person settles an unknown outcome (R103).
+/// Whether it is a question of `ask` that names no one who must answer it. Only a person settles an unknown outcome (R103),
+/// or a stop (R147).
 pub(crate) fn is_open_to_programs(record: &JobRecord) -> bool {
     let is_of_program = record.step_of().is_some() && record.attempts_made == 0 && !record.needs_consent();
     is_of_program
+        && !is_stop(&record.name)
         && record
             .question()
             .is_some_and(|asked| !asked.is_sleep() && asked.answered_by.is_empty() && asked.answers != [DONE, NOT_DONE])

@@ -1,9 +1,10 @@
 //! The recorded steps of a job in bulk, and those that an attempt has left out.
 
 use quorla_api::{
-    ErrorBody, ErrorCode, JobId, LeaveOutSteps, Payload, ReadLevel, RecordedStep, ReplayPage, ReplaySteps,
-    StepsLeftOut,
+    ErrorBody, ErrorCode, JobId, JobState, JobView, LeaveOutSteps, Payload, ReadLevel, RecordedStep, ReplayPage,
+    ReplaySteps, StepsLeftOut,
     codec::encode_body,
+    is_stop,
     limits::{STEPS_LEFT_OUT_SHOWN, STEPS_MAX, STEPS_REPLAYED_MAX},
 };
 use quorla_ledger::{
@@ -15,7 +16,7 @@ use quorla_ledger::{
     tables,
 };
 
-use super::{order::order_of, run::output_of};
+use super::{order::order_of, run::output_of, stop::Comparison};
 use crate::{
     reading::Reading,
     refuse,
@@ -71,7 +72,7 @@ impl StepAnswers {
         scope: Scope,
         told: LeaveOutSteps,
     ) -> IndexedResult<StepsLeftOut> {
-        let LeaveOutSteps { requester: job, fence, mut unused } = told;
+        let LeaveOutSteps { requester: job, fence, mut unused, before } = told;
         if let Some(number) = unused.iter().find(|number| **number >= STEPS_MAX) {
             return Err(ErrorBody::new(
                 ErrorCode::InvalidRequest,
@@ -80,13 +81,20 @@ impl StepAnswers {
         }
         unused.sort_unstable();
         unused.dedup();
-        self.note_replay(attempt, scope, Requester { job, fence: Fence(fence) }, Some(unused)).await?;
+        let requester = Requester { job, fence: Fence(fence) };
+        self.note_replay(attempt, scope, requester, Some(unused)).await?;
+        let stop = match &before {
+            Some(next) => {
+                Comparison { ledger: &self.ledger, scope, attempt, requester }.stop_after_report(next).await?
+            }
+            None => None,
+        };
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
         let applied_index = reading.applied_index();
         let left_out = self
             .ledger
             .look(move || reading.job(job)?.map_or(Ok(Vec::new()), |record| left_out(&reading, &record, Fence(fence))));
-        Ok((applied_index, StepsLeftOut { left_out: left_out.await? }))
+        Ok((applied_index, StepsLeftOut { left_out: left_out.await?, stop }))
     }
 
     async fn note_replay(
@@ -104,7 +112,7 @@ impl StepAnswers {
         let requester = job(reading, asked.requester)?;
         let steps = reading.steps_from(requester.step_list(), asked.from, STEPS_REPLAYED_MAX + 1)?;
         let order = if asked.from == 0 { order_of(reading, &requester)? } else { None };
-        let mut page = ReplayPage { order, ..ReplayPage::default() };
+        let mut page = ReplayPage { order, first_job: Some(requester.step_list()), ..ReplayPage::default() };
         let Some(list) = reading.list_of(&requester)? else { return Ok(page) };
         let mut bytes = page.order.as_ref().map_or(0, String::len);
         for (place, (step, number)) in steps.into_iter().zip(asked.from..).enumerate() {
@@ -112,12 +120,17 @@ impl StepAnswers {
                 page.next = Some(number);
                 break;
             }
+            if is_stop(&step.name) {
+                continue;
+            }
             let known = known(reading, &requester, number, step)?;
             if known.job.clean_up().is_some_and(|clean_up| matches!(clean_up.occasion, Occasion::Undo { .. })) {
                 continue;
             }
             let is_settled = known.is_settled(&requester, &list);
-            let mut recorded = self.recorded_step(reading, known, is_settled, asked.with_views)?;
+            let is_void = known.is_void(&list);
+            let mut recorded =
+                RecordedStep { is_void, ..self.recorded_step(reading, known, is_settled, asked.with_views)? };
             if with_inputs {
                 let spec = reading.spec(recorded.job)?.filter(|spec| spec.program.options.large_input.is_none());
                 recorded.input = spec.map(|mut spec| reading.take_input(&mut spec)).transpose()?;
@@ -151,6 +164,8 @@ impl StepAnswers {
             input: None,
             requested: marks.and_then(|marks| marks.fingerprint),
             ended_ms: job.state.ended_at().map(|at| at.0),
+            is_void: false,
+            received: job.received_event(),
         };
         let Some(fingerprint) = step.requested.clone().filter(|_| is_settled) else { return Ok(step) };
         if job.has_succeeded() {
@@ -171,8 +186,43 @@ impl StepAnswers {
     }
 }
 
+/// Adds what only a walk over all steps can tell: which were left out, and which failures a retry keeps.
+pub(crate) fn complete(reading: &Reading, shown: &mut JobView) -> ApiResult<()> {
+    if has_replayed(shown) {
+        shown.left_out_steps = left_out_by_last_attempt(reading, shown.id)?;
+    }
+    if may_keep_failures(shown) {
+        let kept = |id: JobId| -> ApiResult<Vec<String>> {
+            let Some(record) = reading.ended(id)?.filter(|record| !record.has_succeeded()) else {
+                return Ok(Vec::new());
+            };
+            Ok(reading.recorded_steps(&record, |all| all.kept_failures())?.unwrap_or_default())
+        };
+        shown.kept_failures = kept(shown.id)?;
+        for (name, job) in shown.run_steps.iter().filter_map(|step| Some((&step.name, step.job.as_ref()?.id))) {
+            shown.kept_failures.extend(kept(job)?.into_iter().map(|inner| format!("{name} > {inner}")));
+        }
+        shown.kept_failures.truncate(STEPS_LEFT_OUT_SHOWN);
+    }
+    Ok(())
+}
+
+/// Whether [`complete`] may add anything.
+pub(crate) fn is_incomplete(shown: &JobView) -> bool {
+    has_replayed(shown) || may_keep_failures(shown)
+}
+
+const fn has_replayed(shown: &JobView) -> bool {
+    shown.steps > 0 && (shown.attempts_total > 1 || shown.retry_of.is_some())
+}
+
+fn may_keep_failures(shown: &JobView) -> bool {
+    let has_steps = shown.steps > 0 || !shown.run_steps.is_empty();
+    has_steps && shown.state.is_ended() && shown.state != JobState::Succeeded
+}
+
 /// The recorded steps that a job's last attempt has left out, if its program has run to its end.
-pub(crate) fn left_out_by_last_attempt(reading: &Reading, id: JobId) -> ApiResult<Vec<String>> {
+fn left_out_by_last_attempt(reading: &Reading, id: JobId) -> ApiResult<Vec<String>> {
     let record = job(reading, id)?;
     match record.attempts.last() {
         Some(AttemptRecord { placed, course: Course::Ended { end, stopped: None, .. }, .. })
@@ -187,7 +237,7 @@ pub(crate) fn left_out_by_last_attempt(reading: &Reading, id: JobId) -> ApiResul
 fn left_out(reading: &Reading, record: &JobRecord, fence: Fence) -> ApiResult<Vec<String>> {
     let Some(list) = reading.list_of(record)?.filter(|list| list.holder == record.id) else { return Ok(Vec::new()) };
     let steps = reading.steps_from(record.step_list(), 0, usize::MAX)?.into_iter().zip(0..);
-    let left_out = steps.filter(|(step, number)| list.is_left_out(*number, step, fence));
+    let left_out = steps.filter(|(step, number)| list.is_left_out(*number, step, fence) && !is_stop(&step.name));
     let name = |(step, _): (StepRecord, u32)| match step.count {
         0 => step.name,
         count => format!("{} #{}", step.name, u64::from(count) + 1),

@@ -1,7 +1,7 @@
 //! Finds the step from which a program is to be retried.
 
-use quorla_api::{ErrorBody, ErrorCode, JobId, names_step};
-use quorla_ledger::step::{StepRecord, number_key};
+use quorla_api::{ErrorBody, ErrorCode, JobId, is_stop, names_step};
+use quorla_ledger::step::{number_key, step_label};
 
 use crate::{reading::Reading, result::ApiResult};
 
@@ -15,8 +15,8 @@ pub(crate) fn first_repeated(reading: &Reading, attempt: &str, job: JobId, text:
     let list = record.step_list();
     let mut steps = Vec::new();
     for (step, number) in reading.steps_from(list, 0, usize::MAX)?.into_iter().zip(0..) {
-        // An undo is in the list, but no request finds it.
-        if reading.record::<u32>(&number_key(list, &step.name, step.count))? == Some(number) {
+        // Undos and stops are in the list, but the program does not request them.
+        if !is_stop(&step.name) && reading.record::<u32>(&number_key(list, &step.name, step.count))? == Some(number) {
             steps.push((number, step));
         }
     }
@@ -33,16 +33,8 @@ pub(crate) fn first_repeated(reading: &Reading, attempt: &str, job: JobId, text:
     if let Some((number, _)) = named.max_by_key(|(_, step)| step.name.len()) {
         return Ok(Some(*number));
     }
-    let names: Vec<String> = steps.iter().take(NAMED_MAX).map(|(_, step)| label(step)).collect();
+    let names: Vec<String> = steps.iter().take(NAMED_MAX).map(|(_, step)| step_label(step)).collect();
     let more = if steps.len() > NAMED_MAX { ", and more" } else { "" };
     Err(ErrorBody::new(ErrorCode::NotFound, format!("{attempt}: the job has not requested a step {text:?}"))
         .hint(format!("Its steps are {}{more}.", names.join(", "))))
-}
-
-/// As `quorla job info` shows it.
-fn label(step: &StepRecord) -> String {
-    match step.count {
-        0 => step.name.clone(),
-        count => format!("{} {}", step.name, u64::from(count) + 1),
-    }
 }

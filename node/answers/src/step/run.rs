@@ -2,7 +2,7 @@
 
 use quorla_api::{
     CallEnd, CallOutcome, ErrorBody, ErrorCode, JobId, JobRequest, JobState, JobView, LocalStep, LocalStepRun,
-    ReadLevel, Reply, RunStep, StepRun, Tail, Wait, When, limits::STEP_WAIT_MS_MAX,
+    NextEffect, ReadLevel, Reply, RunStep, StepRun, Tail, Wait, When, limits::STEP_WAIT_MS_MAX,
 };
 use quorla_ledger::{
     command::{Command, LocalEnd, RequestStep, StepKind, StepTerms},
@@ -17,6 +17,7 @@ use quorla_ledger::{
 use super::{
     identity::{input, terms},
     spec::InheritanceSource,
+    stop::Comparison,
 };
 use crate::{
     convert,
@@ -137,6 +138,12 @@ impl StepAnswers {
     }
 
     async fn request_step(&self, scope: Scope, attempt: &str, asked: RequestStep) -> IndexedResult<StepDecision> {
+        let comparison = Comparison { ledger: &self.ledger, scope, attempt, requester: asked.requester };
+        if let Some(next) = effect_of(&asked)
+            && let Some(stop) = Box::pin(comparison.stop_before_step(&next, asked.count)).await?
+        {
+            return Ok((self.ledger.applied_index(), StepDecision::After(stop)));
+        }
         let workspace = asked.spec.program.options.workspace.clone();
         let command = Command::RequestStep(Box::new(asked));
         let request = async {
@@ -145,7 +152,7 @@ impl StepAnswers {
                 (reply::Reply::Step(StepOutcome::MustWait { job }), _) => Ok(StepDecision::After(job)),
                 (reply::Reply::Step(StepOutcome::MustRun), _) => Ok(StepDecision::Unknown),
                 (reply::Reply::Refused(Refusal::StepDiffers { step }), Command::RequestStep(asked)) => {
-                    Err(self.tell_difference(scope, attempt, step, asked).await)
+                    Box::pin(comparison.stop_for_change(step, asked)).await.map(StepDecision::After)
                 }
                 (reply::Reply::Refused(refusal), _) => Err(refused(attempt, &refusal, workspace.as_deref())),
                 _ => Err(refuse::unexpected(attempt)),
@@ -154,7 +161,7 @@ impl StepAnswers {
         self.ledger.visible_after(attempt, request).await
     }
 
-    /// Waits for a job that must end before a step is replaced. Even if it ends, the program must ask again.
+    /// Waits for a job that must end before a step can begin. Even if it ends, the program must ask again.
     async fn wait_first(
         &self,
         scope: Scope,
@@ -231,6 +238,17 @@ fn request(scope: Scope, id: JobId, requester: Requester, count: u32, spec: JobS
         question: None,
         terms: None,
     }
+}
+
+/// What a request would start. Sleeps and clean-up steps start nothing, nor does a step that has run already.
+fn effect_of(asked: &RequestStep) -> Option<NextEffect> {
+    let terms = asked.terms.as_ref().filter(|terms| matches!(terms.kind, StepKind::Job | StepKind::Local(None)))?;
+    let is_sleep = asked.question.as_ref().is_some_and(|question| question.is_sleep());
+    (!is_sleep).then(|| NextEffect {
+        name: asked.name.clone(),
+        fingerprint: terms.fingerprint.clone(),
+        asks_model: false,
+    })
 }
 
 fn local_end(attempt: &str, end: CallEnd) -> ApiResult<Box<LocalEnd>> {

@@ -1,6 +1,6 @@
 //! Shows an array as one job with counts of its tasks.
 
-use quorla_api::{ArrayView, JobPhase, JobState as Shown, JobSummary, JobView, TaskCounts};
+use quorla_api::{ArrayView, JobId, JobPhase, JobState as Shown, JobSummary, JobView, TaskCounts};
 use quorla_ledger::{
     array::{self, ArrayProgress, ArrayState, StoredArray},
     record::{JobState, Pause},
@@ -18,10 +18,26 @@ use crate::{
     },
 };
 
-/// Why none of the array's tasks is running. `None` unless the array is queued.
+/// The tasks of an array that ask a person whether they have run (R154).
+pub(crate) fn asking_tasks(ledger: &LedgerHandle, array: JobId) -> Vec<JobId> {
+    ledger.inspect(|ledger| ledger.open_questions().filter(|job| job.whole() == array).collect())
+}
+
+/// What to do about the first of these tasks.
+pub(crate) fn why_task_asks(ledger: &LedgerHandle, kept: &StoredArray) -> Option<String> {
+    let may_ask = kept.record.runs_once && kept.progress.counts.backing_off > 0;
+    let task = *may_ask.then(|| asking_tasks(ledger, kept.record.id))?.first()?;
+    Some(format!(
+        "a task of {} has `restart: never`, and may have run. Check, then run `quorla job answer {task} done` or `not-done`",
+        kept.record.name
+    ))
+}
+
+/// Why a task asks a person, or else why the array is queued.
 pub(crate) fn why_array_waits(ledger: &LedgerHandle, kept: &StoredArray) -> Option<String> {
-    if state(&kept.progress) != Shown::Queued {
-        return None;
+    let asks = why_task_asks(ledger, kept);
+    if asks.is_some() || state(&kept.progress) != Shown::Queued {
+        return asks;
     }
     if let Some(pause) = paused(&kept.progress) {
         return Some(format!("it {}", paused_words(pause, known_name(ledger, pause.by).as_deref())));
@@ -142,6 +158,8 @@ pub(crate) fn as_job(kept: &StoredArray, spec: Option<JobSpec>) -> JobView {
         continued_as: None,
         team: None,
         trace: None,
+        kept_failures: Vec::new(),
+        has_reused_turns: false,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorla_api::{PauseView, StuckGroup, StuckReason, amount::exact_span, words::who};
+use quorla_api::{PauseView, StuckGroup, StuckReason, amount::exact_span, is_stop, words::who};
 use quorla_ledger::{
     Ledger, Records,
     explain::{EachLimit, WaitReason},
@@ -12,11 +12,15 @@ use quorla_ledger::{
     reply::Rejection,
     service::{Duty, Probe},
     spec::{Demand, Lack, input::READS_FILES},
+    step::StepRecord,
+    tables,
 };
 
 use crate::{
     handle::LedgerHandle,
     people::{fingerprint, known_name},
+    reading::Reading,
+    result::ApiResult,
     view::{self, cost, shares},
 };
 
@@ -33,6 +37,10 @@ const UNSETTLED: &str = "its node died or stopped it, so its work may be incompl
 /// The reason for a job that would repeat a job that must not run twice.
 const NEEDS_CONSENT: &str = "it would repeat a step with `restart: never`. Check, then run `quorla job answer ID not-done` to \
     run it, or `quorla job answer ID done` to go on without it";
+
+/// The reason for a job that must not run twice, and still waited in the backup.
+const RESTORED: &str = "it has `restart: never`, and may have run after the backup that the cluster was restored from. Check, \
+    then run `quorla job answer ID not-done` to run it, or `quorla job answer ID done` to go on without it";
 
 /// The reason for a running step that its job no longer needs.
 const CALLED_OFF: &str = "its job no longer needs it; it may finish, so that it can be undone";
@@ -57,6 +65,9 @@ pub(crate) fn why_queued(ledger: &LedgerHandle, record: &JobRecord) -> Option<St
         JobState::Waiting { .. } => return plain(WaitReason::Steps(live_steps(ledger, record.id))),
         JobState::Closing { .. } => return plain(WaitReason::LastSteps(live_steps(ledger, record.id))),
         JobState::Asked { .. } if record.attempts_made > 0 => return Some(UNSETTLED.into()),
+        JobState::Asked { .. } if (record.needs_consent() || !record.id.is_plain()) && record.step_of().is_none() => {
+            return Some(RESTORED.into());
+        }
         JobState::Asked { .. } if record.needs_consent() => {
             let has_result = record.result_fence().is_some();
             return Some(format!("{NEEDS_CONSENT}{}", if has_result { ", with the earlier result" } else { "" }));
@@ -73,6 +84,18 @@ pub(crate) fn why_queued(ledger: &LedgerHandle, record: &JobRecord) -> Option<St
         Some(pause) => Some(format!("it {}", paused_words(pause, known_name(ledger, pause.by).as_deref()))),
         None => why_waiting(ledger, record.id, &record.demand),
     }
+}
+
+/// The reason of a job that waits, if the last of its `steps` is an open stop (R147).
+pub(crate) fn why_stopped(reading: &Reading, record: &JobRecord, steps: u32) -> ApiResult<Option<String>> {
+    let Some(last) = steps.checked_sub(1).filter(|_| matches!(record.state, JobState::Waiting { .. })) else {
+        return Ok(None);
+    };
+    let step: Option<StepRecord> = reading.record(&tables::step(record.step_list(), last))?;
+    let stop = step.filter(|step| is_stop(&step.name)).map_or(Ok(None), |step| reading.job(step.job))?;
+    let Some(stop) = stop.filter(|stop| !stop.state.is_ended()) else { return Ok(None) };
+    let text = reading.spec(stop.id)?.map_or_default(|spec| spec.program.command.concat());
+    Ok(Some(format!("it has stopped for a person to decide. {text}. See quorla job info {}", stop.id.short())))
 }
 
 /// The reason of a step that waits for an event.

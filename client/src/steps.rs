@@ -1,28 +1,33 @@
 //! Steps of the job that a program runs for. Each runs once, however often the program begins again.
 
 mod clean_up;
+mod failures;
 mod files;
 mod local;
 mod map;
 mod models;
 mod receive;
 mod replay;
+mod sleep;
 mod spend;
 
 use std::{
     collections::HashMap,
-    sync::{Arc, Mutex, PoisonError},
+    fs::File,
+    io::Read as _,
+    sync::{Arc, LazyLock, Mutex, PoisonError},
     time::Duration,
 };
 
 use quorla_api::{
     AWAKE, AwaitSteps, ErrorBody, ErrorCode, Function, JobId, JobRequest, JobState, JobView, Payload, Question,
-    RunStep, StepRun, Tail, ValueLimits, When,
+    RunStep, StepRun, Tail, ValueLimits, When, is_stop, join_fingerprint,
     limits::{OUTPUT_TAIL_BYTES_DEFAULT, OUTPUT_TAIL_BYTES_MAX, STEP_WAIT_MS_MAX},
 };
 use serde::{Serialize, de::DeserializeOwned};
 
 pub use self::clean_up::Done;
+use self::replay::Found;
 pub(crate) use self::replay::Replay;
 use crate::{
     Client, Error, Options, Profile,
@@ -34,12 +39,28 @@ use crate::{
 const ECHO_MAX: Duration = Duration::from_secs(5);
 /// How long one request of [`Steps::start`] waits for the step that it replaces.
 const START_WAIT_MS: u64 = 1_000;
+/// The beginning of a program's file has its headers, and the id that the linker has given it.
+const PROGRAM_HEAD_BYTES: u64 = 4_096;
+/// The length of the code's part of a fingerprint.
+const CODE_CHARS: usize = 12;
+
+/// Stands for the code of this program.
+static OWN_CODE: LazyLock<Option<String>> = LazyLock::new(|| {
+    let file = File::open(std::env::current_exe().ok()?).ok()?;
+    let length = file.metadata().ok()?.len();
+    let mut head = Vec::new();
+    file.take(PROGRAM_HEAD_BYTES).read_to_end(&mut head).ok()?;
+    Some(code_of(&(length, head)))
+});
 
 /// Runs steps for the attempt that this program is, or for a call that its worker runs.
 ///
 /// A step is known by its name and by how many steps of that name the attempt has run before. A program that begins again asks
 /// for the same steps in the same order, and gets the results that are recorded. While a step waits for a free slot, or takes
 /// long, the attempt is stopped, and the program begins again when the step has ended.
+///
+/// What the program has acted on is final. If it changes a recorded step, or passes over one, the job stops and asks a person. A
+/// failed step runs again in a later attempt, unless the program has started another effect after it has seen the failure.
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), quorla_client::Error> {
@@ -64,6 +85,10 @@ pub struct Steps {
     writer: Option<Writer>,
     replay: Arc<Replay>,
     limits: ValueLimits,
+    /// Stands for the program's code, in fingerprints.
+    code: Option<String>,
+    /// Whether other processes request steps of the same attempt.
+    is_in_script: bool,
 }
 
 /// When a step runs, and what undoes it.
@@ -115,7 +140,18 @@ impl Steps {
         let inherits = own_attempt().ok().map(|(own, _)| own).filter(|own| *own != job);
         let replay = Arc::new(Replay::new(job, fence, None));
         let limits = ValueLimits::default();
-        let steps = Self { client, job, fence, inherits, counts: Mutex::default(), writer: None, replay, limits };
+        let steps = Self {
+            client,
+            job,
+            fence,
+            inherits,
+            counts: Mutex::default(),
+            writer: None,
+            replay,
+            limits,
+            code: OWN_CODE.clone(),
+            is_in_script: false,
+        };
         match CallContext::current(job, fence) {
             Some(ticket) => steps.with(&ticket),
             None => steps,
@@ -126,6 +162,13 @@ impl Steps {
     #[must_use]
     pub fn of<I>(client: Client, job: &Job<I>) -> Self {
         Self::new(client, job.id(), job.fence()).with(&job.ticket)
+    }
+
+    /// For a process that requests a single step for a script. The cluster then finds out by itself which failures the script has
+    /// acted on. `code` is any text that changes with the script's code.
+    #[must_use]
+    pub fn in_script(self, code: Option<&str>) -> Self {
+        Self { code: code.map(|code| code_of(&code)), is_in_script: true, ..self }
     }
 
     fn with(self, ticket: &CallContext) -> Self {
@@ -150,9 +193,8 @@ impl Steps {
     /// constraints, unless it names others.
     ///
     /// # Errors
-    /// [`Error::CallFailed`] when the step does not succeed; [`Error::Refused`] with `step_differs` when it differs
-    /// from the recorded step, with `attempt_is_over` when the job no longer runs here, and with `invalid_request` when
-    /// masking has changed its output.
+    /// [`Error::CallFailed`] when the step does not succeed; [`Error::Refused`] with `attempt_is_over` when the job no longer
+    /// runs here, and with `invalid_request` when masking has changed its output.
     pub async fn run(&self, name: &str, job: JobRequest) -> Result<StepEnd, Error> {
         whole(name, self.finish(name, self.count(name), with_whole_output(job)).await?)
     }
@@ -177,12 +219,14 @@ impl Steps {
         let count = self.count(name);
         let named = self.with_input(with_whole_output(job).name(name)).await?;
         let step = self.request(count, named, None, StepTerms::default());
-        let job = match self.ask_once(RunStep { timeout_ms: 0, ..step.clone() }).await? {
+        let status = self.begin(RunStep { timeout_ms: 0, ..step.clone() }).await?;
+        let job = match &status {
             StepStatus::Ended(end) => end.job.id,
-            StepStatus::Waits(job) => job,
+            StepStatus::Waits(job) => *job,
         };
         let copying = writer.echo(job).await;
-        let end = self.see_through(step).await?;
+        let status = if status.awaited().is_some() { self.ask_once(step.clone()).await? } else { status };
+        let end = self.follow(step, status).await?;
         // Output that comes later is not lost: the step has ended, and its own output is kept.
         tokio::time::timeout(ECHO_MAX, copying).await.ok();
         whole(name, end)
@@ -196,9 +240,9 @@ impl Steps {
     pub async fn start(&self, name: &str, job: JobRequest) -> Result<JobId, Error> {
         let count = self.count(name);
         let step = self.request(count, self.with_input(job.name(name)).await?, None, StepTerms::default());
-        let mut timeout_ms = 0;
+        let mut status = self.begin(RunStep { timeout_ms: 0, ..step.clone() }).await?;
         loop {
-            let job = match self.ask_once(RunStep { timeout_ms, ..step.clone() }).await? {
+            let job = match status {
                 StepStatus::Ended(end) => return Ok(end.job.id),
                 StepStatus::Waits(job) => job,
             };
@@ -206,7 +250,7 @@ impl Steps {
             if job == step.step_id || patiently(|| self.client.info(job)).await?.state != JobState::Stopping {
                 return Ok(job);
             }
-            timeout_ms = START_WAIT_MS;
+            status = self.ask_once(RunStep { timeout_ms: START_WAIT_MS, ..step.clone() }).await?;
         }
     }
 
@@ -250,28 +294,20 @@ impl Steps {
     /// # Errors
     /// As [`Steps::ask`].
     pub async fn ask_with(&self, text: &str, details: impl Into<Payload>, question: Question) -> Result<String, Error> {
-        self.answer_to(JobRequest::new([text]).stdin(details), question).await
+        self.answer_to(text, self.count(text), JobRequest::new([text]).stdin(details), Some(question)).await
     }
 
-    /// Lets the job wait for a time, for which it needs no slot, also over weeks and restarts. `quorla job answer JOB now` ends
-    /// it earlier.
-    ///
-    /// # Errors
-    /// As [`Steps::run`].
-    pub async fn sleep(&self, time: Duration) -> Result<(), Error> {
-        let within_ms = Some(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let answers = vec![AWAKE.to_owned()];
-        let otherwise = Some(AWAKE.to_owned());
-        let question = Question { answers, within_ms, otherwise, ..Question::default() };
-        self.answer_to(JobRequest::new(["sleep"]), question).await.map(drop)
-    }
-
-    async fn answer_to(&self, job: JobRequest, question: Question) -> Result<String, Error> {
-        let text = job.command.concat();
-        let end = self.see_through(self.request(self.count(&text), job, Some(question), StepTerms::default())).await?;
+    async fn answer_to(
+        &self,
+        text: &str,
+        count: u32,
+        job: JobRequest,
+        question: Option<Question>,
+    ) -> Result<String, Error> {
+        let end = self.see_through(self.request(count, job, question, StepTerms::default())).await?;
         match end.job.state {
             JobState::Succeeded => Ok(String::from_utf8_lossy(end.output.bytes.as_bytes()).into_owned()),
-            _ => Err(Error::call_failed(text, end.job)),
+            _ => Err(Error::call_failed(text.to_owned(), end.job)),
         }
     }
 
@@ -299,8 +335,7 @@ impl Steps {
         self.see_through(self.request(count, job, None, terms)).await
     }
 
-    /// As [`Steps::finish`], for a program that acts on the exit code: once a further step has followed its failure, the step
-    /// does not run again in a later attempt of this job.
+    /// As [`Steps::finish_with`]. A failure is also kept if another process of this job starts an effect after it.
     ///
     /// # Errors
     /// [`Error::Refused`] as [`Steps::run`].
@@ -316,21 +351,56 @@ impl Steps {
     }
 
     async fn see_through(&self, step: RunStep) -> Result<StepEnd, Error> {
+        let status = self.begin(step.clone()).await?;
+        self.follow(step, status).await
+    }
+
+    /// Waits for the end of a step that has begun, and hands it to the program.
+    async fn follow(&self, step: RunStep, mut status: StepStatus) -> Result<StepEnd, Error> {
         loop {
-            match self.ask_once(step.clone()).await? {
-                StepStatus::Ended(end) => return self.with_result(*end).await,
+            match status {
+                StepStatus::Ended(end) => {
+                    let end = self.with_result(*end).await?;
+                    self.note_end(&step, &end);
+                    return Ok(end);
+                }
                 StepStatus::Waits(job) => self.wait_for(vec![job]).await?,
             }
+            status = self.ask_once(step.clone()).await?;
         }
     }
 
-    /// Takes a step from those that were fetched, or sends one request for it.
-    async fn ask_once(&self, step: RunStep) -> Result<StepStatus, Error> {
-        if let Some(end) = self.replay.take(&self.client, step.fingerprint.as_deref().unwrap_or_default()).await? {
-            self.pass(end.job.id, true).await;
-            return Ok(StepStatus::Ended(Box::new(end)));
+    fn note_end(&self, step: &RunStep, end: &StepEnd) {
+        if end.job.state != JobState::Succeeded && is_effect(step) {
+            self.replay.failures.note(&end.job, &call_of(step));
         }
-        let StepRun { job, output, must_wait, replayed } = patiently(|| self.client.run_step(step.clone())).await?;
+    }
+
+    /// Takes a step from those that were fetched, or sends the first request for it.
+    async fn begin(&self, step: RunStep) -> Result<StepStatus, Error> {
+        match self.replay.take(&self.client, step.fingerprint.as_deref()).await? {
+            Found::Ended(end) => {
+                self.pass(end.job.id, true).await;
+                return Ok(StepStatus::Ended(end));
+            }
+            Found::Nothing if is_effect(&step) => self.replay.report_unused(&self.client).await?,
+            Found::Nothing | Found::Open => {}
+        }
+        if is_effect(&step) && !self.replay.failures.is_empty() {
+            self.keep_failures(&call_of(&step)).await?;
+        }
+        self.ask_once(step).await
+    }
+
+    /// Sends one request for a step, and another after each stop.
+    async fn ask_once(&self, step: RunStep) -> Result<StepStatus, Error> {
+        let StepRun { job, output, must_wait, replayed } = loop {
+            let run = patiently(|| self.client.run_step(step.clone())).await?;
+            if !(run.must_wait && is_stop(&run.job.name)) {
+                break run;
+            }
+            self.wait_for(vec![run.job.id]).await?;
+        };
         if replayed {
             self.replay.note_replayed();
         }
@@ -359,6 +429,7 @@ impl Steps {
     }
 
     fn request(&self, count: u32, job: JobRequest, question: Option<Question>, terms: StepTerms) -> RunStep {
+        let fingerprint = self.with_code(&request_fingerprint(count, &job, question.as_ref(), &terms));
         let StepTerms { when, undo } = terms;
         RunStep {
             step_id: self.client.draw_job_id(),
@@ -366,14 +437,18 @@ impl Steps {
             fence: self.fence,
             count,
             inherits: self.inherits,
-            fingerprint: Some(replay::fingerprint(&(count, &job, &question, when, &undo))),
+            fingerprint: Some(fingerprint),
             job,
             timeout_ms: STEP_WAIT_MS_MAX,
             question,
             when,
             undo: undo.map(Box::new),
-            keeps_failure: false,
+            keeps_failure: self.is_in_script,
         }
+    }
+
+    fn with_code(&self, request: &str) -> String {
+        join_fingerprint(request, self.code.as_deref())
     }
 
     fn count(&self, name: &str) -> u32 {
@@ -382,6 +457,24 @@ impl Steps {
         *count += 1;
         *count - 1
     }
+}
+
+fn request_fingerprint(count: u32, job: &JobRequest, question: Option<&Question>, terms: &StepTerms) -> String {
+    replay::fingerprint(&(count, job, question, terms.when, &terms.undo))
+}
+
+fn code_of(code: &impl Serialize) -> String {
+    replay::fingerprint(code).chars().take(CODE_CHARS).collect()
+}
+
+/// It is the same for further tries of a step.
+fn call_of(step: &RunStep) -> String {
+    replay::fingerprint(&(&step.job, &step.question))
+}
+
+/// Sleeps and clean-up steps are no effects.
+fn is_effect(step: &RunStep) -> bool {
+    step.when.is_none() && step.question.as_ref().is_none_or(|question| question.answers != [AWAKE])
 }
 
 /// Makes the job keep as much output as possible, unless it sets its own limit.

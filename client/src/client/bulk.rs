@@ -41,6 +41,7 @@ impl Client {
                 filter: filter.clone(),
                 dry_run: false,
                 idempotency_key: None,
+                rerun_failures: false,
             };
             let page = self.change_jobs(asked).await?;
             all.jobs.extend(page.jobs);

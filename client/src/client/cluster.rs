@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorla_api::{
     ClusterStatus, ContentHash, ContentHashQuery, DrainNode, LabelNode, NodeDetail, NodeLabels, NodeQuery, NodeView,
-    NodeWait, NodeWork, OverviewReply, OverviewRequest, Reply, Request, Stuck,
+    NodeWait, NodeWork, OpenQuestions, OverviewReply, OverviewRequest, Reply, Request, Stuck,
 };
 
 use super::{Client, call_for, patience::Patience};
@@ -25,6 +25,18 @@ pub struct DrainTerms {
 }
 
 impl Client {
+    /// The oldest questions that wait for a person.
+    ///
+    /// # Errors
+    /// As [`Client::stuck`].
+    pub async fn open_questions(&self) -> Result<OpenQuestions, Error> {
+        let request = Request::Overview(OverviewRequest::Questions(self.read));
+        match self.ask(&request, None).await? {
+            Reply::Overview(OverviewReply::Questions(open)) => Ok(open),
+            _ => Err(super::foreign(&request)),
+        }
+    }
+
     /// The jobs that can't continue until a person acts, grouped by reason.
     ///
     /// # Errors

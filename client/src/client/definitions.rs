@@ -56,7 +56,7 @@ pub struct StartTerms {
 pub struct RetryTerms {
     /// A step that runs again even if it has succeeded, as do all steps that wait for it.
     pub from: Option<String>,
-    /// Another input for everything that runs again.
+    /// Another input. It is refused if a step that has had an effect with the old one would be kept.
     pub input: Option<Payload>,
     /// For a run: it gets the current version of its definition, and keeps its due time, parameters and input.
     pub latest: bool,
@@ -64,6 +64,10 @@ pub struct RetryTerms {
     pub ignore_after: bool,
     /// A retry that is repeated with the same key takes effect once.
     pub idempotency_key: Option<String>,
+    /// Whether steps run again whose failures the job has acted on.
+    pub rerun_failures: bool,
+    /// Another budget. What the job has spent counts toward it.
+    pub budget: Option<quorla_api::Budget>,
 }
 
 /// Options of [`Client::publish_with`].
@@ -234,8 +238,8 @@ impl Client {
     /// # Errors
     /// As [`Client::retry`]; [`Error::Refused`] if the job has no such step.
     pub async fn retry_with(&self, of: JobId, terms: RetryTerms) -> Result<Submitted, Error> {
-        let RetryTerms { from, input, latest, ignore_after, idempotency_key } = terms;
-        let options = RetryOptions { latest, ignore_after };
+        let RetryTerms { from, input, latest, ignore_after, idempotency_key, rerun_failures, budget } = terms;
+        let options = RetryOptions { latest, ignore_after, rerun_failures, budget };
         if from.is_none() && input.is_none() && options == RetryOptions::default() {
             return self.retry(of, idempotency_key).await;
         }

@@ -1,8 +1,8 @@
 //! Calls about steps, one request each. [`crate::Steps`] puts them together.
 
 use quorla_api::{
-    AnswerQuestion, AwaitSteps, JobId, LeaveOutSteps, LocalStep, LocalStepRun, QuestionAnswered, ReplayPage,
-    ReplaySteps, Reply, Request, RunStep, StepPage, StepReply, StepRequest, StepRun, StepsQuery,
+    AnswerQuestion, AwaitSteps, JobId, LeaveOutSteps, LocalStep, LocalStepRun, QuestionAnswered, RecordOrder,
+    ReplayPage, ReplaySteps, Reply, Request, RunStep, StepPage, StepReply, StepRequest, StepRun, StepsQuery,
 };
 
 use super::{Client, foreign};
@@ -62,6 +62,10 @@ impl Client {
             (_, StepReply::LeaveOut(steps)) => Ok(steps.left_out),
             (request, _) => Err(foreign(&request)),
         }
+    }
+
+    pub(crate) async fn record_order(&self, order: RecordOrder) -> Result<(), Error> {
+        self.ask_of_steps(StepRequest::Order(order)).await.map(drop)
     }
 
     /// Whether the attempt is being stopped.

@@ -6,7 +6,11 @@ use quorla_api::{
 };
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{StepEnd, Steps, patiently, replay::fingerprint, result_of, whole};
+use super::{
+    StepEnd, Steps, patiently,
+    replay::{Found, fingerprint},
+    result_of, whole,
+};
 use crate::{
     Error,
     clock::boot_ms,
@@ -81,7 +85,7 @@ impl Steps {
             fence: self.fence,
             name: name.to_owned(),
             count,
-            fingerprint: Some(fingerprint(&("local", name, count, &input, &undo))),
+            fingerprint: Some(self.with_code(&fingerprint(&("local", name, count, &input, &undo)))),
             input,
             undo: undo.map(Box::new),
             inherits: self.inherits,
@@ -94,17 +98,22 @@ impl Steps {
 
     /// How the step has ended before, if that still counts. R62: the request announces a step with an undo.
     async fn find_local(&self, step: &LocalStep) -> Result<Option<StepEnd>, Error> {
-        if step.undo.is_some() || self.replay.knows(&self.client, &step.name, step.count).await? {
-            let recorded = self.replay.take(&self.client, step.fingerprint.as_deref().unwrap_or_default()).await?;
-            let end = match recorded {
-                Some(end) => Some(end),
-                None => self.settle_local(step).await?.1,
+        if self.replay.must_ask(&self.client, &step.name, step.count).await? || step.undo.is_some() {
+            let found = self.replay.take(&self.client, step.fingerprint.as_deref()).await?;
+            if matches!(found, Found::Nothing) {
+                self.replay.report_unused(&self.client).await?;
+            }
+            let end = match found {
+                Found::Ended(end) => Some(*end),
+                Found::Open | Found::Nothing => self.settle_local(step).await?.1,
             };
             if let Some(end) = end {
                 self.pass(end.job.id, true).await;
+                self.replay.failures.note(&end.job, &call_of(step));
                 return self.with_result(end).await.map(Some);
             }
         }
+        self.keep_failures(&call_of(step)).await?;
         self.pass(step.step_id, false).await;
         Ok(None)
     }
@@ -130,12 +139,14 @@ impl Steps {
         }
         match (self.settle_local(&step).await?, result) {
             ((_, Some(end)), _) => {
+                self.replay.failures.note(&end.job, &call_of(&step));
                 whole(&step.name, self.with_result(end).await?).map(|end| (end.job.id, end.output.bytes))
             }
             ((job, None), Some(result)) => Ok((job.unwrap_or(step.step_id), result)),
             ((job, None), None) => {
                 // Use the cluster's record, so that this attempt and later ones get the same failure.
                 let job = patiently(|| self.client.info(job.unwrap_or(step.step_id))).await?;
+                self.replay.failures.note(&job, &call_of(&step));
                 Err(Error::call_failed(step.name, job))
             }
         }
@@ -154,4 +165,9 @@ impl Steps {
             }
         }
     }
+}
+
+/// It is the same for further tries of a step.
+fn call_of(step: &LocalStep) -> String {
+    fingerprint(&(&step.name, &step.input))
 }

@@ -28,18 +28,19 @@ impl Steps {
         for (count, job) in calls {
             steps.push(self.request(count, self.with_input(job).await?, None, StepTerms::default()));
         }
-        let ends = self.finish_all(steps).await?;
+        let ends = self.finish_all(&steps).await?;
+        steps.iter().zip(&ends).for_each(|(step, end)| self.note_end(step, end));
         let result = |end| result_of(function.name.clone(), whole(&function.name, end)?);
         Ok(ends.into_iter().map(result).collect())
     }
 
-    async fn finish_all(&self, steps: Vec<RunStep>) -> Result<Vec<super::StepEnd>, Error> {
+    async fn finish_all(&self, steps: &[RunStep]) -> Result<Vec<super::StepEnd>, Error> {
         // All are requested before the job waits for any.
-        let begun = stream::iter(steps.clone()).map(|step| self.ask_once(RunStep { timeout_ms: 0, ..step }));
+        let begun = stream::iter(steps.to_vec()).map(|step| self.begin(RunStep { timeout_ms: 0, ..step }));
         let begun: Vec<StepStatus> = begun.buffered(REQUESTS_MAX).try_collect().await?;
         let mut open: Vec<Option<_>> = begun.iter().map(StepStatus::awaited).collect();
         let mut ends = Vec::with_capacity(steps.len());
-        for (index, (step, mut asked)) in steps.into_iter().zip(begun).enumerate() {
+        for (index, (step, mut asked)) in steps.iter().zip(begun).enumerate() {
             loop {
                 if let StepStatus::Ended(end) = asked {
                     ends.push(self.with_result(*end).await?);

@@ -13,6 +13,7 @@ impl Steps {
     /// # Errors
     /// As [`crate::Client::openai`].
     pub async fn openai(&self) -> Result<OpenAi, Error> {
+        self.replay.report_now(&self.client).await?;
         patiently(|| self.client.openai_of(self.job, self.fence)).await
     }
 

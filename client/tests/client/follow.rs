@@ -74,6 +74,8 @@ pub(crate) fn ended() -> Box<JobView> {
         not_cached: None,
         failure: None,
         left_out_steps: Vec::new(),
+        kept_failures: Vec::new(),
+        has_reused_turns: false,
         cost: None,
         continues: None,
         continued_as: None,

@@ -198,6 +198,8 @@ mod tests {
             not_cached: None,
             failure: None,
             left_out_steps: Vec::new(),
+            kept_failures: Vec::new(),
+            has_reused_turns: false,
             cost: None,
             continues: None,
             continued_as: None,

@@ -57,7 +57,7 @@ async fn receive(arguments: Receive, output: &Output) -> Result<Exit, Fault> {
     let topic = EventTopic { name: event, key };
     let name = step.unwrap_or_else(|| topic.step_name());
     let question = Question { within_ms: within, otherwise, event: Some(topic.clone()), ..Question::default() };
-    let end = match Steps::from_env().await?.receive_with(&name, question).await {
+    let end = match Steps::from_env().await?.in_script(None).receive_with(&name, question).await {
         Err(Error::CallFailed { state: JobState::DeadlineExceeded, .. }) => {
             let message = format!("wait for the event {topic}: none came in time");
             return Err(

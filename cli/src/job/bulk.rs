@@ -22,6 +22,7 @@ pub(super) struct Bulk {
     pub(super) idempotency_key: Option<String>,
     /// Whether the jobs are printed. A command that waits for them prints their ends instead.
     pub(super) prints: bool,
+    pub(super) rerun_failures: bool,
 }
 
 impl Bulk {
@@ -32,7 +33,7 @@ impl Bulk {
         connected: &Connected,
         output: &Output,
     ) -> Result<Vec<JobId>, Fault> {
-        let Self { change, dry_run, idempotency_key, prints } = self;
+        let Self { change, dry_run, idempotency_key, prints, rerun_failures } = self;
         let client = &connected.client;
         let (attempt, done) =
             if change == JobChange::Retry { ("retry jobs", "retried") } else { ("cancel jobs", "cancelled") };
@@ -49,7 +50,14 @@ impl Bulk {
             (_, None) => format!("{jobs} jobs were {done}"),
         };
         let filter = ListQuery { order: change.order(), ..selection.query(client.server_ms()) };
-        let mut asked = ChangeJobs { request_id: client.draw_request_id(), change, filter, dry_run, idempotency_key };
+        let mut asked = ChangeJobs {
+            request_id: client.draw_request_id(),
+            change,
+            filter,
+            dry_run,
+            idempotency_key,
+            rerun_failures,
+        };
         let mut all = ChangedJobs::default();
         let mut said = Instant::now();
         let ended = loop {

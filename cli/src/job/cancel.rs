@@ -34,7 +34,13 @@ pub(crate) struct Cancel {
 pub(super) async fn run(arguments: Cancel, session: &Session, output: &Output) -> Result<Exit, Fault> {
     if arguments.jobs.is_empty() {
         let Cancel { selection, reason, idempotency_key, dry_run, .. } = arguments;
-        let bulk = Bulk { change: JobChange::Cancel { reason }, dry_run, idempotency_key, prints: true };
+        let bulk = Bulk {
+            change: JobChange::Cancel { reason },
+            dry_run,
+            idempotency_key,
+            prints: true,
+            rerun_failures: false,
+        };
         return bulk.run(&selection, &session.connect().await?, output).await.map(|_| Exit::OK);
     }
     if arguments.idempotency_key.is_some() && arguments.jobs.len() > 1 {

@@ -7,7 +7,7 @@ use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFutu
 use quorla_client::limits::STEPS_LEFT_OUT_SHOWN;
 use quorla_client::{
     Client, Error, Files, FilesDigest, FollowFrom, Followed, FunctionKey, JobFailure, JobId, JobState, JobView,
-    OutputStream, Payload, StepKind, StepView, ValuePart, names_step,
+    OutputStream, Payload, StepKind, StepView, ValuePart, is_stop, names_step,
 };
 use serde::Serialize;
 use serde_json::json;
@@ -140,7 +140,7 @@ impl<'a> Exporter<'a> {
         let mut from = (job.steps > 0).then_some(0);
         while let Some(number) = from {
             let page = self.client.steps(job.id, number).await?;
-            listed.extend(page.steps);
+            listed.extend(page.steps.into_iter().filter(|step| !is_stop(&step.name)));
             order = order.or(page.order);
             from = page.next;
         }

@@ -78,7 +78,7 @@ pub(crate) async fn ask(arguments: Ask, output: &Output) -> Result<Exit, Fault> 
             .hint("Start the script as a job: quorla job run -- PROGRAM"));
         }
         let details = input::if_asked(stdin, "ask", output).await?;
-        let answer = match Steps::from_env().await?.ask_with(&text, details, question).await {
+        let answer = match Steps::from_env().await?.in_script(None).ask_with(&text, details, question).await {
             Err(Error::CallFailed { state: JobState::DeadlineExceeded, .. }) => {
                 let message = format!("ask {text:?}: nobody answered in time");
                 return Err(Fault::new(Exit::RUN_DEADLINE, "deadline_exceeded", message)
@@ -182,18 +182,36 @@ async fn open_questions(client: &Client, job: &JobView, answer: &str) -> Result<
     for step in live.iter().filter(|step| step.phase == Some(wanted)) {
         open.push(client.info(step.id).await?);
     }
+    let arrays: Vec<JobId> = live.iter().map(|step| step.id).chain([job.id]).filter(|id| id.is_array()).collect();
+    if !arrays.is_empty() && !wakes {
+        for task in asking_tasks(client).await?.into_iter().filter(|task| arrays.contains(&task.whole())) {
+            open.push(client.info(task).await?);
+        }
+    }
     Ok(open)
+}
+
+/// The tasks that ask whether they have run. Lists of jobs only show their arrays.
+async fn asking_tasks(client: &Client) -> Result<Vec<JobId>, Error> {
+    Ok(client.open_questions().await?.oldest.into_iter().filter(|job| !job.is_plain()).collect())
 }
 
 /// The open questions among the jobs of a query, at most `limit`.
 pub(super) async fn list(client: &Client, mut query: ListQuery, limit: usize) -> Result<Document, Error> {
+    let tasks = asking_tasks(client).await?;
     query.states = vec![JobState::Queued];
+    if !tasks.is_empty() {
+        query.states.extend([JobState::Running, JobState::BackingOff]);
+    }
     let mut questions = Vec::new();
     loop {
         let page = client.list(query.clone()).await?;
-        for job in page.jobs.iter().filter(|job| job.phase == Some(JobPhase::Asked)) {
+        let mut asking: Vec<JobId> =
+            page.jobs.iter().filter(|job| job.phase == Some(JobPhase::Asked)).map(|job| job.id).collect();
+        asking.extend(tasks.iter().filter(|task| page.jobs.iter().any(|job| job.id == task.whole())));
+        for job in asking {
             if questions.len() < limit {
-                questions.push(client.info(job.id).await?);
+                questions.push(client.info(job).await?);
             }
         }
         if page.next.is_none() || questions.len() >= limit {

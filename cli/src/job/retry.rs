@@ -2,8 +2,8 @@
 
 use clap::Args;
 use quorla_client::{
-    Client, Error, ErrorCode, JobChange, JobId, JobState, JobView, Origin, Payload, Request, RetryTerms, RunStepState,
-    RunStepView, StepKind, names_step,
+    Budget, Client, Error, ErrorCode, JobChange, JobId, JobState, JobView, Origin, Payload, Request, RetryTerms,
+    StepKind, names_step,
 };
 use serde_json::{Value, json};
 
@@ -22,7 +22,8 @@ use crate::session::{Connected, Session};
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla job retry last\n  \
     quorla job retry nightly --from transform --wait\n  quorla job retry nightly --latest\n  \
     quorla job retry 3f2k --from 'implement 2'\n  \
-    quorla job retry 3f2k --input '{\"order\": 8}'\n  \
+    quorla job retry 3f2k --input '{\"order\": 8}'\n  quorla job retry 3f2k --budget 2\n  \
+    quorla job retry --function checkout --since 2h --rerun-failures\n  \
     quorla job retry --definition invoice --state failed --dry-run\n  quorla job retry --queue imports --since 2h\n\n\
     Filters and --definition match whole jobs that have no retry yet, oldest first; without --state, those that have \
     failed or exceeded their deadline.\n\n\
@@ -30,7 +31,9 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job retry last\n  \
     or have `when = \"end\"`. A retry uses the version of the definition that the run had. With --latest, it uses the \
     current one, with the run's due time, parameters and input.\n\n\
     A program keeps the results of its steps. With --from, that step and all that it has requested later run again; \
-    'implement 2' is the second step with this name. Steps with `restart = never` ask first.\n\n\
+    'implement 2' is the second step with this name. Steps with `restart = never` ask first. A step that has failed \
+    runs again, unless the program has acted on that, such as with a fallback. Published events and spending pass to \
+    the retry.\n\n\
     A job that --after has skipped or held back keeps that condition. Retry the job that it waits for first; its retry \
     then waits for that retry.";
 
@@ -48,7 +51,13 @@ pub(crate) struct Retry {
     /// Also repeat this step and those after it, even if they have succeeded
     #[arg(long, value_name = "STEP")]
     from: Option<String>,
-    /// Use this input instead: text or JSON, @FILE, or - for standard input
+    /// Also repeat failed steps that the job has acted on
+    #[arg(long)]
+    rerun_failures: bool,
+    /// Use this budget instead; what the job has spent counts toward it
+    #[arg(long, value_name = "BUDGET", conflicts_with = "Selection")]
+    budget: Option<Budget>,
+    /// Use this input instead: text or JSON, @FILE, or - for standard input; refused if a finished step would be kept
     #[arg(long, value_name = "INPUT", allow_negative_numbers = true, conflicts_with_all = ["definition", "Selection"])]
     input: Option<String>,
     /// Use the current version of the run's definition, such as a corrected script
@@ -73,9 +82,10 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
     if arguments.job.is_none() && arguments.definition.is_none() {
         return retry_matching(arguments, session, output).await;
     }
-    let Retry { job, definition, from, input, latest, ignore_after, wait, dry_run, idempotency_key, .. } = arguments;
+    let Retry { latest, ignore_after, rerun_failures, budget, wait, dry_run, .. } = arguments;
+    let Retry { job, definition, from, input, idempotency_key, .. } = arguments;
     let input = input::given(input.as_deref(), output).await?.map(Payload::from);
-    let terms = RetryTerms { from, input, latest, ignore_after, idempotency_key };
+    let terms = RetryTerms { from, input, latest, ignore_after, idempotency_key, rerun_failures, budget };
     let connected = session.connect().await?;
     let client = &connected.client;
     let Some(name) = definition else {
@@ -85,13 +95,13 @@ pub(super) async fn run(arguments: Retry, session: &Session, output: &Output) ->
             check(client, &job).await?;
             // The current version may have steps that this run lacks.
             check_step(client, &job, terms.from.as_deref().filter(|_| !latest)).await?;
-            warn(&job, None, &terms, output);
+            warn(&job, &terms, output);
             return printed(output, &told(vec![planned(of, job.state)], true), Exit::OK);
         }
-        let retried = retry(&connected, of, terms.clone()).await?;
+        // The retry changes the steps that it takes over.
         let former = client.info(of).await.ok();
-        let new = if terms.input.is_some() { client.info(retried.0).await.ok() } else { None };
-        former.iter().for_each(|job| warn(job, new.as_ref(), &terms, output));
+        let retried = retry(&connected, of, terms.clone()).await?;
+        former.iter().for_each(|job| warn(job, &terms, output));
         if let Some(origin) = former.and_then(|job| job.origin).filter(|_| !latest) {
             tell_of_run(client, &origin, retried.0, output).await;
         }
@@ -149,13 +159,13 @@ fn states_of(selection: &Selection) -> Result<Vec<JobState>, Fault> {
 }
 
 async fn retry_matching(arguments: Retry, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let Retry { selection, from, latest, wait, dry_run, idempotency_key, .. } = arguments;
+    let Retry { selection, from, latest, wait, dry_run, idempotency_key, rerun_failures, .. } = arguments;
     if from.is_some() || latest {
         let flag = if latest { "--latest" } else { "--from" };
         return Err(Fault::usage(format!("retry jobs: {flag} is for one job, or for the runs of one definition")));
     }
     let connected = session.connect().await?;
-    let bulk = Bulk { change: JobChange::Retry, dry_run, idempotency_key, prints: dry_run || !wait };
+    let bulk = Bulk { change: JobChange::Retry, dry_run, idempotency_key, prints: dry_run || !wait, rerun_failures };
     let jobs = bulk.run(&selection, &connected, output).await?;
     if !wait || jobs.is_empty() {
         return Ok(Exit::OK);
@@ -197,8 +207,8 @@ async fn check(client: &Client, job: &JobView) -> Result<(), Error> {
     }
 }
 
-/// Warns if a retry repeats or keeps something that the user may not expect. `retry` is the new job, if it is known.
-fn warn(job: &JobView, retry: Option<&JobView>, terms: &RetryTerms, output: &Output) {
+/// Warns if a retry repeats or keeps something that the user may not expect.
+fn warn(job: &JobView, terms: &RetryTerms, output: &Output) {
     let has_succeeded = job.state == JobState::Succeeded;
     if let Some(key) = job.terms.as_ref().and_then(|terms| terms.key.as_ref()).filter(|_| has_succeeded)
         && job.function.is_some()
@@ -211,27 +221,12 @@ fn warn(job: &JobView, retry: Option<&JobView>, terms: &RetryTerms, output: &Out
     if has_succeeded && job.steps > 0 && terms.from.is_some() {
         output.say("warning: this job has succeeded, so the steps that run again are not undone first");
     }
-    // A function names the refusal in its failure. A script only exits, and so leaves the changed step out.
-    let differs = job.failure.as_ref().is_some_and(|failure| failure.message.contains(ErrorCode::StepDiffers.as_str()));
-    if !has_succeeded && (differs || !job.left_out_steps.is_empty()) {
-        output.say("warning: a step whose input has changed runs again in the retry, even if it has succeeded before");
-    }
-    if terms.input.is_none() || (has_succeeded && terms.from.is_none()) {
-        return;
-    }
-    let succeeded = || job.run_steps.iter().filter(|step| step.state == RunStepState::Succeeded);
-    let outcome = |step: &RunStepView| (step.name.clone(), step.state, step.job.as_ref().map(|job| job.id));
-    let taken_over: Vec<_> = retry.iter().flat_map(|retry| &retry.run_steps).map(outcome).collect();
-    let kept: Vec<&str> =
-        succeeded().filter(|step| taken_over.contains(&outcome(step))).map(|step| step.name.as_str()).collect();
-    let may_keep = retry.is_none() && succeeded().next().is_some();
-    if let Some(first) = kept.first() {
+    if !job.kept_failures.is_empty() && !terms.rerun_failures && terms.from.is_none() {
         output.say(format!(
-            "warning: steps that have succeeded keep their results from the old input: {}; to repeat them, use --from {first}",
-            kept.join(", ")
+            "warning: the job has acted on the failure of {}, so the retry gets the same failure; to run such steps again, \
+             use --rerun-failures",
+            job.kept_failures.join(", ")
         ));
-    } else if may_keep || job.steps > 0 || job.tasks.is_some_and(|tasks| tasks.succeeded > 0) {
-        output.say("warning: its steps or tasks that have succeeded keep their results from the old input");
     }
 }
 

@@ -204,6 +204,13 @@ fn add_failure(table: &mut Table, job: &JobView) {
         let steps = job.left_out_steps.join(", ");
         table.pair("left out", format!("{steps} (recorded, but not requested by its last attempt)"));
     }
+    if !job.kept_failures.is_empty() {
+        let steps = job.kept_failures.join(", ");
+        table.pair("kept failures", format!("{steps} (acted on, so a retry runs them only with --rerun-failures)"));
+    }
+    if job.has_reused_turns {
+        table.pair("reused turns", "its agent got recorded answers, although its instructions or tools had changed");
+    }
     table.maybe("continues", job.continues);
     table.maybe("continued as", job.continued_as);
 }

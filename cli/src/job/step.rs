@@ -57,9 +57,9 @@ pub(crate) struct Step {
     /// Shell command that runs if this step succeeds and the job does not; it reads the step's output from standard input
     #[arg(long, conflicts_with = "when", value_name = "COMMAND")]
     undo: Option<String>,
-    /// Keep a failure in later attempts and retries, once another step has followed; for scripts that act on the exit code
-    #[arg(long, conflicts_with = "when")]
-    keep_failure: bool,
+    /// Has no effect: a failure is always kept once another step has followed
+    #[arg(long = "keep-failure", hide = true)]
+    _keep_failure: bool,
     /// Print the step's output even if the value of a secret in it was replaced with ***
     #[arg(long, conflicts_with = "when")]
     masked: bool,
@@ -75,12 +75,12 @@ pub(crate) async fn run(arguments: Step, output: &Output) -> Result<Exit, Fault>
 }
 
 async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
-    let Step { step, stdin, when, undo, keep_failure, masked, command, request } = arguments;
+    let Step { step, stdin, when, undo, masked, command, request, .. } = arguments;
     if request.is_named() {
         return Err(Fault::usage("run a step: its name comes first, and its job has the same name")
             .hint("Leave out --name and --idempotency-key."));
     }
-    let steps = Steps::from_env().await?;
+    let steps = Steps::from_env().await?.in_script(None);
     let stdin = input::if_asked(stdin, &format!("step {step}"), output).await?;
     let mut job = JobRequest::new(command).stdin(stdin);
     job.output_tail_bytes = OUTPUT_TAIL_BYTES_MAX;
@@ -99,12 +99,7 @@ async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
         Some(undo) => Some(undo_of(&steps, &step, &job, &undo).await?),
         None => None,
     };
-    let terms = StepTerms { when, undo };
-    let end = if keep_failure {
-        steps.finish_keeping_failure(&step, 0, job, terms).await?
-    } else {
-        steps.finish_with(&step, 0, job, terms).await?
-    };
+    let end = steps.finish_with(&step, 0, job, StepTerms { when, undo }).await?;
     if when.is_some() {
         return if output.is_structured() {
             printed(output, &show::document(&end.job, output), Exit::OK)

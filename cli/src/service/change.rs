@@ -132,8 +132,8 @@ pub(super) async fn move_jobs(asked: Move, session: &Session, output: &Output) -
     let warn = || {
         if jobs > 0 {
             output.say(format!(
-                "warning: if version {newest} gives another input to a step that a job has recorded, the job fails with \
-                 step_differs, and a retry runs that step a second time; to test a job first, see quorla job export --help"
+                "warning: if version {newest} gives another input to a step that a job has recorded, the job stops and asks \
+                 a person; to test a job first, see quorla job export --help"
             ));
         }
     };

@@ -58,8 +58,10 @@ def test_a_definition_is_applied_started_and_retried_from_a_step(client: quorla.
     run = client.start_run("pipe", {"day": 1}, idempotency_key="run")
     assert (run.existing, client.start_run("pipe", {"day": 1}, idempotency_key="run").existing) == (False, True)
     client.wait(run, PATIENCE)
-    steps = client.wait(client.retry(run, from_step="two", value=0), PATIENCE)["run_steps"]
-    assert [printed(client, step["job"]["id"]) for step in steps if step["job"]] == [b'{"day":1}', b"0"]
+    with pytest.raises(quorla.Refused, match="the step one has run with the old input"):
+        client.retry(run, from_step="two", value=0)
+    steps = client.wait(client.retry(run, from_step="one", value=0), PATIENCE)["run_steps"]
+    assert [printed(client, step["job"]["id"]) for step in steps if step["job"]] == [b"0", b"0"]
 
 
 def test_the_input_of_an_event_is_always_json(client: quorla.Client) -> None:

@@ -47,7 +47,7 @@ def test_the_project_of_init_runs_as_a_service_and_a_call_that_has_begun_keeps_i
         service = tmp_path / "shop" / "service.toml"
         text = service.read_text().replace('["sh", "start.sh"]', json.dumps([sys.executable, "worker.py"]))
         library = json.dumps(str(Path(quorla.__file__).parents[1]))
-        text = text.replace("update = {", 'update = { watch = "0s",')
+        text += 'update = { watch = "0s" }\n'
         service.write_text(f"{text}env = {{ PYTHONPATH = {library} }}\n")
         cluster.quorla("apply", service, "--wait")
         assert client.scale_service("shop", 1)["service"]["wanted"] == 1
@@ -166,7 +166,7 @@ def test_orders_wait_across_deploys_and_a_killed_leader_are_charged_once_and_nee
         eventually(lambda: shop.versions() == [] and len(client.service("shop")["instances"]) == 1)
 
 
-def test_move_and_retry_warn_that_a_changed_step_runs_again(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_moved_job_stops_at_a_changed_step(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     with Cluster() as cluster:
         shop = Shop(cluster, tmp_path)
         shop.apply("first", 40)
@@ -175,8 +175,8 @@ def test_move_and_retry_warn_that_a_changed_step_runs_again(tmp_path: Path, capf
         shop.apply("fixed", 41)
         for flags in (["--dry-run"], []):
             cluster.quorla("service", "move", "shop", "all", *flags)
-            assert "a retry runs that step a second time" in capfd.readouterr().err
+            assert "the job stops and asks a person" in capfd.readouterr().err
         answer(shop.client, job, "Ship")
-        assert "step_differs" in str(shop.client.wait(job)["failure"])
-        cluster.quorla("job", "retry", job, "--dry-run")
-        assert "runs again in the retry" in capfd.readouterr().err
+        eventually(lambda: "The step charge differs" in str(shop.client.info(job)["reason"]))
+        cluster.quorla("job", "answer", job, "use-recorded")
+        assert (shop.client.result(job), shop.charges.read_text().split()) == ("fixed", ["40"])

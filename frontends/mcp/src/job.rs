@@ -65,6 +65,8 @@ impl Progress {
         data["steps_total"] = json!((job.steps > 0).then_some(job.steps));
         data["failure"] = json!(job.failure);
         data["left_out_steps"] = json!(job.left_out_steps);
+        data["kept_failures"] = json!(job.kept_failures);
+        data["has_reused_turns"] = json!(job.has_reused_turns.then_some(true));
         data["continues"] = json!(job.continues);
         data["continued_as"] = json!(job.continued_as);
         data["replaced_by"] = json!(job.replaced_by);

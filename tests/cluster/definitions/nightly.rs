@@ -150,9 +150,9 @@ async fn a_run_is_followed_retried_from_a_step_and_cancelled_like_a_job() {
     shell.exits(0, &["job", "logs", "nightly", "-o", "json"]).await.has(&["\"nightly/report\"", "transform3!"]);
 
     shell.exits(3, &["job", "retry", "nightly", "--from", "reprot", "--dry-run"]).await;
-    let retry = ["job", "retry", "nightly", "--from", "report", "--input", "?", "--wait", "-o", "id"];
+    let retry = ["job", "retry", "nightly", "--from", "report", "--wait", "-o", "id"];
     assert_eq!(nightly.ran(shell.exits(0, &retry).await.ids()[0]), ["report", "clean-up"]);
-    assert_eq!(shell.exits(0, &["job", "logs", "nightly/report"]).await.stdout, "report?\n");
+    assert_eq!(shell.exits(0, &["job", "logs", "nightly/report"]).await.stdout, "report!\n");
 
     nightly.set("fetch", "hold");
     nightly.set("clean-up", "hold");

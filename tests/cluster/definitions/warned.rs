@@ -55,16 +55,16 @@ async fn removing_a_secret_names_its_users() {
 }
 
 #[tokio::test]
-async fn a_retry_with_a_new_input_names_the_steps_that_keep_their_results() {
+async fn a_retry_with_a_new_input_is_refused_while_a_step_would_keep_the_old_one() {
     let trial = Trial::start(settings(1)).await;
     let shell = Shell::of(&trial);
     let steps =
         "name = 'load'\nsteps = [{ name = 'first', command = ['cat'] }, { name = 'last', command = ['false'] }]";
     applies(&shell, 0, steps, &[]).await;
     exits(&shell, 10, "definition run load old --wait").await;
-    exits(&shell, 10, "job retry load --input new --wait")
-        .await
-        .has(&["keep their results from the old input: first;"]);
+    exits(&shell, 2, "job retry load --input new").await.has(&["the step first has run with the old input"]);
+    exits(&shell, 10, "job retry load --input new --from first --wait").await;
+    assert_eq!(exits(&shell, 0, "job logs load/first").await.stdout, "new");
     trial.stop().await;
 }
 

@@ -3,7 +3,9 @@
 use std::sync::{Arc, Mutex};
 
 use quorla_client::worker::{Failure, Job, Worker};
-use quorla_client::{Backoff, Client, Done, Error, JobPhase, JobRequest, JobState, PauseTerms, Question, Steps, When};
+use quorla_client::{
+    Backoff, Client, Done, Error, JobPhase, JobRequest, JobState, PauseTerms, Question, RetryTerms, Steps, When,
+};
 use quorla_tests::eventually::eventually_holds;
 use quorla_tests::http;
 use quorla_tests::size::sized;
@@ -69,9 +71,9 @@ fn travel_agency(trial: &Trial, log: &Log) -> JoinHandle<Result<(), Error>> {
         let place: String = steps.call("model", &()).await.unwrap_or_else(|_| "fallback".to_owned());
         let booking: String = steps.call_with_undo("book", &place, "unbook").await?;
         if place == "fallback" {
-            return Err(Failure::new("the first attempt fails"));
+            return Err(Failure::new("the fallback is no good"));
         }
-        if log.times("tidy") == 0 {
+        if log.times("tidy") == 1 {
             steps.ask("Pay?", Question::default()).await?;
         }
         Ok(booking)
@@ -84,12 +86,16 @@ async fn undos_and_fallbacks_hold_over_kills_of_the_worker_and_the_leader() {
     let log = Log::default();
     let worker = travel_agency(&trial, &log);
     let trip = JobRequest::call("trip", &()).unwrap().retries(2, Backoff::Fixed { delay_ms: 0 });
-    let job = trial.client.submit(trip).await.unwrap().job_id;
+    let first = trial.client.submit(trip).await.unwrap().job_id;
+    assert_eq!((trial.ended(first).await.state, log.times("model")), (JobState::Failed, 1), "each attempt falls back");
+    assert_eq!(trial.client.info(first).await.unwrap().kept_failures, ["model"]);
+    let terms = RetryTerms { rerun_failures: true, ..RetryTerms::default() };
+    let job = trial.client.retry_with(first, terms).await.unwrap().job_id;
     let asks = async || {
         let is_waiting = trial.client.info(job).await.unwrap().phase == Some(JobPhase::Waiting);
         is_waiting && trial.client.steps(job, 0).await.unwrap().steps.iter().any(|step| step.name == "Pay")
     };
-    eventually_holds("its second attempt has booked and waits", asks).await;
+    eventually_holds("the retry has booked and waits", asks).await;
     trial.client.cancel(job).await.unwrap();
     eventually_holds("the undo runs", async || log.times("unbook LIS LIS-1") == 1).await;
     worker.abort();
@@ -97,13 +103,14 @@ async fn undos_and_fallbacks_hold_over_kills_of_the_worker_and_the_leader() {
     trial.node(leader).kill().await.unwrap();
     let worker = travel_agency(&trial, &log);
     assert_eq!(trial.ended(job).await.state, JobState::Cancelled);
-    let expected = ["model", "book fallback", "model", "unbook fallback fallback-1", "book LIS", "unbook LIS LIS-1"];
+    let expected =
+        ["model", "book fallback", "unbook fallback fallback-1", "tidy", "model", "book LIS", "unbook LIS LIS-1"];
     assert_eq!(*log.0.lock().unwrap(), [&expected[..], &["unbook LIS LIS-1", "tidy"]].concat());
 
     let retry = trial.client.retry(job, None).await.unwrap().job_id;
     let view = trial.ended(retry).await;
     assert_eq!(view.result.unwrap().as_bytes(), br#""LIS-2""#, "what was undone is booked again");
-    assert_eq!([log.times("model"), log.times("tidy"), log.times("unbook LIS LIS-2")], [2, 2, 0]);
+    assert_eq!([log.times("model"), log.times("tidy"), log.times("unbook LIS LIS-2")], [2, 3, 0]);
     assert_eq!(trial.client.info(retry).await.unwrap().left_out_steps, ["Pay"]);
     worker.abort();
     trial.cluster.restart(leader).await.unwrap();

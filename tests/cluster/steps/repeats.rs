@@ -53,19 +53,51 @@ async fn a_booking_in_progress_is_undone_after_a_cancel_and_a_failed_undo_is_rep
 }
 
 #[tokio::test]
-async fn a_failure_that_a_script_keeps_is_not_run_again_by_a_retry() {
+async fn a_failure_that_a_script_has_acted_on_is_not_run_again_by_a_retry() {
     let trial = Trial::start(settings(1)).await;
     let directory = tempfile::tempdir().unwrap();
     let log = directory.path().join("log");
-    let lines = r#"quorla step kept --keep-failure -- sh -c 'echo kept >> "$LOG"; exit 7' || echo "code $?" >> "$LOG"
+    let lines = r#"quorla step kept -- sh -c 'echo kept >> "$LOG"; exit 7' || echo "code $?" >> "$LOG"
         quorla step plain -- sh -c 'echo plain >> "$LOG"; test -e "$LOG.fixed"'"#;
     let job = trial.client.submit(script(&log, lines)).await.unwrap().job_id;
     assert_eq!(trial.ended(job).await.state, JobState::Failed);
     let codes = times(&log, "code 7");
     std::fs::write(log.with_extension("fixed"), "").unwrap();
-    Shell::of(&trial).exits(0, &["job", "retry", &job.to_string(), "--wait"]).await;
+    Shell::of(&trial)
+        .exits(0, &["job", "retry", &job.to_string(), "--wait"])
+        .await
+        .has(&["acted on the failure of kept"]);
     assert_eq!((times(&log, "kept"), times(&log, "plain")), (1, 2));
     assert!(times(&log, "code 7") > codes, "the retry gets the recorded exit code");
+    trial.stop().await;
+}
+
+#[tokio::test]
+async fn a_script_that_leaves_its_record_stops_until_a_person_decides() {
+    let trial = Trial::start(settings(1)).await;
+    let directory = tempfile::tempdir().unwrap();
+    let shell = Shell::of(&trial);
+    let log = directory.path().join("log");
+    let lines = r#"order=$(cat "$LOG.order")
+        quorla step charge -- sh -c 'echo charge >> "$LOG"' "$order"
+        quorla step "mail-$order" -- sh -c 'echo mail >> "$LOG"'
+        quorla ask 'Ship?'"#;
+    std::fs::write(log.with_extension("order"), "7").unwrap();
+    let job = trial.client.submit(script(&log, lines)).await.unwrap().job_id;
+    let ship = step_where(&trial, job, |step| step.name == "Ship").await;
+    eventually_holds("it waits", async || trial.client.info(job).await.unwrap().phase == Some(JobPhase::Waiting)).await;
+    std::fs::write(log.with_extension("order"), "8").unwrap();
+    trial.client.answer(ship, "yes").await.unwrap();
+    for (why, answer) in
+        [("The step charge differs", "use-recorded"), ("passed over recorded steps: mail-7", "continue")]
+    {
+        let says = async || trial.client.info(job).await.unwrap().reason.is_some_and(|reason| reason.contains(why));
+        eventually_holds("it has stopped", says).await;
+        assert_eq!(["charge", "mail"].map(|line| times(&log, line)), [1, 1]);
+        shell.exits(0, &["job", "answer", &job.to_string(), answer]).await;
+    }
+    assert_eq!(trial.ended(job).await.state, JobState::Succeeded);
+    assert_eq!(["charge", "mail"].map(|line| times(&log, line)), [1, 2]);
     trial.stop().await;
 }
 

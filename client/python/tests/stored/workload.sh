@@ -155,7 +155,8 @@ scripts() {
     job=$(submit --attempts 2 --backoff 100ms -- sh -ec 'quorla step one -- true; quorla step two -- false')
     ends "$job"
     fails quorla job retry "$job" --wait
-    run --attempts 2 --backoff 100ms -- sh -c 'quorla step "step-$QUORLA_ATTEMPT" -- true; [ $QUORLA_ATTEMPT = 3 ]' || true
+    run --attempts 2 --backoff 100ms --job-timeout 15s -- \
+        sh -c 'quorla step "step-$QUORLA_ATTEMPT" -- true; [ $QUORLA_ATTEMPT = 3 ]' || true
     job=$(submit -- quorla ask 'Your address?')
     asks address "$job"
     quorla job answer "$job" '1 Main Street'

@@ -146,8 +146,11 @@ async fn retry(call: &Call<'_>) -> Outcome {
         return Err(invalid("retry a job: name it by its id").hint(format!("Its id is {}.", ended.id)).into());
     }
     let job_id = call.caller.draw_job_id(ended.id.is_array());
-    let options =
-        RetryOptions { latest: call.arguments.flag("latest"), ignore_after: call.arguments.flag("ignore_after") };
+    let options = RetryOptions {
+        latest: call.arguments.flag("latest"),
+        ignore_after: call.arguments.flag("ignore_after"),
+        ..RetryOptions::default()
+    };
     let request = match call.arguments.text("from") {
         None if options == RetryOptions::default() => {
             Request::Retry(Retry { job_id, of: ended.id, idempotency_key: call.key() })

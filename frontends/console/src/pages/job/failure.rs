@@ -40,5 +40,14 @@ pub(super) fn left_out(job: &JobView) -> Markup {
                 (text(&job.left_out_steps.join(", "))) ". What they did still stands."
             }
         }
+        @if !job.kept_failures.is_empty() {
+            p.notice id="kept-failures" {
+                "It has acted on the failure of " (text(&job.kept_failures.join(", "))) ", so a retry gets the same failure. "
+                "To run such steps again: " code { "quorla job retry " (job.id.short()) " --rerun-failures" }
+            }
+        }
+        @if job.has_reused_turns {
+            p.notice id="reused-turns" { "Its agent got recorded answers, although its instructions or tools had changed." }
+        }
     }
 }

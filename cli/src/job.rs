@@ -20,6 +20,7 @@ mod limits;
 mod list;
 pub(crate) mod logs;
 pub(crate) mod moment;
+mod one_run;
 pub(crate) mod outcome;
 pub(crate) mod pause;
 mod printing;

@@ -50,6 +50,7 @@ mod profile;
 mod program;
 mod queue;
 mod schedule;
+mod script;
 mod secret;
 mod service;
 pub mod session;

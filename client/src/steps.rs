@@ -8,6 +8,7 @@ mod map;
 mod models;
 mod receive;
 mod replay;
+mod script;
 mod sleep;
 mod spend;
 
@@ -87,8 +88,6 @@ pub struct Steps {
     limits: ValueLimits,
     /// Stands for the program's code, in fingerprints.
     code: Option<String>,
-    /// Whether other processes request steps of the same attempt.
-    is_in_script: bool,
 }
 
 /// When a step runs, and what undoes it.
@@ -150,7 +149,6 @@ impl Steps {
             replay,
             limits,
             code: OWN_CODE.clone(),
-            is_in_script: false,
         };
         match CallContext::current(job, fence) {
             Some(ticket) => steps.with(&ticket),
@@ -162,13 +160,6 @@ impl Steps {
     #[must_use]
     pub fn of<I>(client: Client, job: &Job<I>) -> Self {
         Self::new(client, job.id(), job.fence()).with(&job.ticket)
-    }
-
-    /// For a process that requests a single step for a script. The cluster then finds out by itself which failures the script has
-    /// acted on. `code` is any text that changes with the script's code.
-    #[must_use]
-    pub fn in_script(self, code: Option<&str>) -> Self {
-        Self { code: code.map(|code| code_of(&code)), is_in_script: true, ..self }
     }
 
     fn with(self, ticket: &CallContext) -> Self {
@@ -443,7 +434,7 @@ impl Steps {
             question,
             when,
             undo: undo.map(Box::new),
-            keeps_failure: self.is_in_script,
+            keeps_failure: false,
         }
     }
 

@@ -64,8 +64,18 @@ async fn piped(shell: &Shell, arguments: &[&str]) -> Output {
 
 async fn tells_one_attempt_from_the_next(shell: &Shell) {
     let fails_once = "echo $QUORLA_ATTEMPT; exit $((2 - QUORLA_ATTEMPT))";
-    let run = ["job", "run", "--attempts", "2", "--backoff", "1ms", "--", "sh", "-c", fails_once];
-    let output = shell.run(&run).output().await.unwrap();
+    let run = async |flags: &[&str], script: &str| {
+        let words =
+            [["job", "run", "--attempts", "2", "--backoff", "1ms"].as_slice(), flags, &["--", "sh", "-c", script]]
+                .concat();
+        shell.run(&words).output().await.unwrap()
+    };
+    let output = run(&[], "seq $QUORLA_ATTEMPT; exit $((2 - QUORLA_ATTEMPT))").await;
+    assert_eq!((output.stdout.as_slice(), output.status.code()), (b"1\n2\n".as_slice(), Some(0)), "{output:?}");
+    let output = run(&[], fails_once).await;
+    assert_eq!((output.stdout.as_slice(), output.status.code()), (b"1\n".as_slice(), Some(125)), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("--all-attempts"), "{output:?}");
+    let output = run(&["--all-attempts"], fails_once).await;
     assert_eq!((output.stdout.as_slice(), output.status.code()), (b"1\n2\n".as_slice(), Some(0)), "{output:?}");
     assert_eq!(String::from_utf8_lossy(&output.stderr), "quorla: the output of attempt 2 begins\n");
 }

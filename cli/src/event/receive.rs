@@ -1,7 +1,7 @@
 //! `quorla event receive`: a step of a script that waits for an event.
 
 use clap::Args;
-use quorla_client::{Error, EventTopic, JobState, Question, Steps};
+use quorla_client::{Error, EventTopic, JobRequest, JobState, Question};
 use quorla_definitions::value::span_ms;
 
 use crate::exit::Exit;
@@ -10,15 +10,16 @@ use crate::flag::key;
 use crate::job::input::checked_json;
 use crate::job::outcome::own_failure;
 use crate::output::{Document, Output, Table, json, printed};
+use crate::script::{Script, ScriptStep};
 
 const ATTEMPT: &str = "wait for an event";
 
 pub(super) const EXAMPLES: &str = "Examples, for a script that runs as a job:\n  \
     payment=$(quorla event receive paid --key \"$order\" --within 3d)\n  \
-    for n in 1 2 3; do quorla event receive line --step \"line $n\"; done\n\n\
+    for n in 1 2 3; do quorla event receive line; done\n\n\
     The event may have been published before. While the script waits, it is stopped and needs no slot. Then it restarts \
-    from the top, and gets the event at once. The same step always prints the same event: for the next one, use another \
-    --step. See `quorla step --help`.\n\n\
+    from the top, and gets the event at once. Each further `receive` gets the next event. \
+    See `quorla step --help`.\n\n\
     Exit codes: 0 received, 124 no event came in time, 125 this command failed.";
 
 #[derive(Debug, Args)]
@@ -57,7 +58,9 @@ async fn receive(arguments: Receive, output: &Output) -> Result<Exit, Fault> {
     let topic = EventTopic { name: event, key };
     let name = step.unwrap_or_else(|| topic.step_name());
     let question = Question { within_ms: within, otherwise, event: Some(topic.clone()), ..Question::default() };
-    let end = match Steps::from_env().await?.in_script(None).receive_with(&name, question).await {
+    let step = ScriptStep::question(JobRequest::new([&name]).name(&name), question);
+    let script = Script::from_env().await?;
+    let end = match script.finish(step).await? {
         Err(Error::CallFailed { state: JobState::DeadlineExceeded, .. }) => {
             let message = format!("wait for the event {topic}: none came in time");
             return Err(

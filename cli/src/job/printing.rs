@@ -10,6 +10,7 @@ use quorla_client::amount::size;
 use quorla_client::plain::Plain;
 use quorla_client::{Client, GapReason, JobId, JobLogs, OutputGap, OutputRecord, OutputStream, Tail};
 
+use super::one_run::OneRun;
 use crate::fault::Fault;
 use crate::output::{Output, date_with_ms};
 
@@ -37,6 +38,8 @@ pub(super) struct Printer {
     missing: Missing,
     /// The attempt whose output was printed last; 0 before the first one.
     attempt: u32,
+    /// Set if standard output must be that of one run.
+    pub(super) one_run: Option<OneRun>,
 }
 
 /// The gaps in the output of an attempt. A job that prints faster than its output is read may have hundreds of them.
@@ -66,7 +69,7 @@ impl Printer {
         };
         let stdout = face(std::io::stdout().is_terminal());
         let stderr = face(std::io::stderr().is_terminal());
-        Self { output, look, stdout, stderr, missing: Missing::default(), attempt: 0 }
+        Self { output, look, stdout, stderr, missing: Missing::default(), attempt: 0, one_run: None }
     }
 
     pub(super) async fn record(&mut self, record: &OutputRecord) -> Result<(), Fault> {
@@ -77,6 +80,7 @@ impl Printer {
 
     /// Marks the beginning of another attempt. In a file, nothing else would separate their outputs.
     fn turn_to(&mut self, attempt: u32) {
+        self.one_run.iter_mut().for_each(|run| run.turn_to(attempt));
         let before = std::mem::replace(&mut self.attempt, attempt);
         if before != 0 && before != attempt {
             self.output.say(format!("quorla: the output of attempt {attempt} begins"));
@@ -143,6 +147,10 @@ impl Printer {
         bytes: &[u8],
         from: Option<(u32, u64)>,
     ) -> Result<(), Fault> {
+        let bytes = match (stream, &mut self.one_run) {
+            (OutputStream::Stdout, Some(run)) => run.new_part(bytes),
+            _ => bytes,
+        };
         let face = match stream {
             OutputStream::Stdout => &mut self.stdout,
             OutputStream::Stderr => &mut self.stderr,

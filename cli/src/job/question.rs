@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use quorla_client::{
-    AWAKE, Client, Error, JobId, JobPhase, JobState, JobSummary, JobView, ListQuery, Question, Steps,
+    AWAKE, Client, Error, JobId, JobPhase, JobRequest, JobState, JobSummary, JobView, ListQuery, Question,
     words::shell_words,
 };
 use quorla_definitions::value::span_ms;
@@ -15,6 +15,7 @@ use crate::{
     exit::Exit,
     fault::Fault,
     output::{Document, Output, Table, date, json as to_json, printed},
+    script::{Script, ScriptStep},
     session::Session,
 };
 
@@ -34,7 +35,7 @@ const LOOK_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
 pub(crate) struct Ask {
-    /// Question; asking the same text again returns the same answer
+    /// Question; each time that the script gets here, it asks again
     #[arg(value_name = "QUESTION")]
     text: String,
     /// Allowed answer; repeatable [default: any answer]
@@ -78,13 +79,15 @@ pub(crate) async fn ask(arguments: Ask, output: &Output) -> Result<Exit, Fault> 
             .hint("Start the script as a job: quorla job run -- PROGRAM"));
         }
         let details = input::if_asked(stdin, "ask", output).await?;
-        let answer = match Steps::from_env().await?.in_script(None).ask_with(&text, details, question).await {
+        let step = ScriptStep::question(JobRequest::new([&text]).stdin(details), question);
+        let script = Script::from_env().await?;
+        let answer = match script.finish(step).await? {
             Err(Error::CallFailed { state: JobState::DeadlineExceeded, .. }) => {
                 let message = format!("ask {text:?}: nobody answered in time");
                 return Err(Fault::new(Exit::RUN_DEADLINE, "deadline_exceeded", message)
                     .hint("Use --otherwise to set a default answer."));
             }
-            answer => answer?,
+            end => String::from_utf8_lossy(end?.output.bytes.as_bytes()).into_owned(),
         };
         if output.is_structured() {
             let json = serde_json::json!({"answer": answer});

@@ -5,9 +5,10 @@ use std::io::IsTerminal as _;
 
 use clap::Args;
 use futures::StreamExt as _;
-use quorla_client::{Client, Error, ErrorCode, FollowFrom, Followed, JobId, JobRequest, JobState, JobView};
+use quorla_client::{Client, Error, ErrorCode, FollowFrom, Followed, JobId, JobRequest, JobState, JobView, Restart};
 
 use super::after::AfterFlags;
+use super::one_run::OneRun;
 use super::outcome::{KEEP_MORE, explain_end, own_failure, passes_by_waiting, print_result, warn_of_end};
 use super::printing::{PrintOptions, Printer};
 use super::request::RequestFlags;
@@ -29,6 +30,8 @@ pub(super) const EXAMPLES: &str = "Examples:\n  quorla job run -- echo hi\n  quo
     Exit codes: the job's own; 124 a deadline passed, 125 this command failed, 126 or 127 the job's command could not \
     be started, 128+n signal n ended it, 130 cancelled. If the job succeeded but some of its output is lost, the exit \
     code is 125.\n\n\
+    A file or pipe gets the standard output of one whole run: what a later attempt prints again is left out. If the last attempt \
+    prints something else, the exit code is 125. Use --all-attempts for a log.\n\n\
     Standard input is read to its end before the job is submitted: use --no-stdin in a loop that reads standard input \
     itself. With -o json the command shows the job and not its output, which `quorla job logs` prints. When --timeout \
     expires, this command ends with 125 and the job continues; --attempt-timeout and --job-timeout end the job.";
@@ -41,6 +44,9 @@ pub(crate) struct Run {
     /// Succeed even if the value of a secret was replaced with *** in output that goes to a file or pipe
     #[arg(long)]
     masked: bool,
+    /// Write the standard output of every attempt to a file or pipe, as to a terminal [default: that of one whole run]
+    #[arg(long)]
+    all_attempts: bool,
     /// Program and its arguments
     #[arg(required_unless_present = "image", trailing_var_arg = true, value_name = "COMMAND")]
     command: Vec<String>,
@@ -57,6 +63,8 @@ pub(crate) struct Run {
 pub(super) enum PrintMode {
     /// Its output, as it arrives.
     Output,
+    /// The same, with the standard output of only one run (R180).
+    OneRun,
     /// The result of its function.
     Result,
 }
@@ -66,7 +74,8 @@ pub(super) async fn run(arguments: Run, session: &Session, output: &Output) -> R
         return in_terminal(arguments, session, output).await.map_err(own_failure);
     }
     let refuses_masked = !arguments.masked && !output.on_screen();
-    see_through(prepare(arguments, session, output), PrintMode::Output, refuses_masked, session, output).await
+    let shows = if arguments.all_attempts || output.on_screen() { PrintMode::Output } else { PrintMode::OneRun };
+    see_through(prepare(arguments, session, output), shows, refuses_masked, session, output).await
 }
 
 async fn in_terminal(arguments: Run, session: &Session, output: &Output) -> Result<Exit, Fault> {
@@ -103,6 +112,8 @@ pub(super) async fn see_through(
     // The id is generated before the submit, so that all later messages can name the job.
     let id = connected.client.draw_job_id();
     let directory = job.working_directory.clone();
+    // Such a job never succeeds, and each of its attempts is a whole run.
+    let shows = if shows == PrintMode::OneRun && job.restart == Restart::Always { PrintMode::Output } else { shows };
     let mut run = Running {
         client: &connected.client,
         id,
@@ -235,7 +246,7 @@ impl Running<'_> {
         if let Some(words) = explain_end(job) {
             output.say(format!("quorla: job {} {words}", job.id));
         }
-        if self.shows == PrintMode::Output {
+        if self.shows != PrintMode::Result {
             self.advise(job);
         }
         if self.refuses_masked && Exit::of_run(job) == Exit::OK {
@@ -279,6 +290,7 @@ async fn watch(
         return Ok(saying_why(client, output, job, ended).await?);
     }
     let mut printer = Printer::new(*output, PrintOptions::default());
+    printer.one_run = (shows == PrintMode::OneRun).then(OneRun::default);
     let printed = saying_why(client, output, job, print_all(client, output, &mut printer, job)).await;
     if let Err(fault) = &printed
         && fault.silent
@@ -303,7 +315,13 @@ async fn print_all(client: &Client, output: &Output, printer: &mut Printer, job:
             }
             Ok(Followed::AttemptEnded { attempt }) => printer.attempt_ended(client, job, attempt).await,
             Ok(Followed::CaughtUp) => {}
-            Ok(Followed::Ended(view)) => return complete(*view, lacking),
+            Ok(Followed::Ended(view)) => {
+                let view = complete(*view, lacking)?;
+                if let Some(run) = &mut printer.one_run {
+                    check_one_run(run, &view, output)?;
+                }
+                return Ok(view);
+            }
             Err(error) if passes_by_waiting(&error) => {
                 if !std::mem::replace(&mut told, true) {
                     output.say(format!("quorla: still waiting for job {job}: {error}"));
@@ -329,6 +347,24 @@ fn complete(job: JobView, lacking: Option<u32>) -> Result<JobView, Fault> {
         KEEP_MORE
     };
     Err(Fault::new(Exit::RUN_FAILED, "output_incomplete", message).hint(hint))
+}
+
+/// R180: fails if the job succeeded, but its last attempt has not printed what was written. A failed job keeps its exit code.
+fn check_one_run(run: &mut OneRun, job: &JobView, output: &Output) -> Result<(), Fault> {
+    if job.cached_from.is_none() {
+        run.turn_to(job.attempts_total);
+    }
+    let Some(attempt) = run.differing_attempt() else { return Ok(()) };
+    let why =
+        format!("attempt {attempt} has printed something else than an earlier one, whose output was already written");
+    let command = format!("quorla job logs {} --attempt {attempt}", job.id);
+    if Exit::of_run(job) != Exit::OK {
+        output.say(format!("quorla: {why}; see {command}"));
+        return Ok(());
+    }
+    let message = format!("print the output of job {}: it succeeded, but {why}", job.id);
+    Err(Fault::new(Exit::RUN_FAILED, "output_incomplete", message)
+        .hint(format!("Get the whole output with: {command}. For a log of every attempt, add --all-attempts.")))
 }
 
 async fn cancel(client: &Client, output: &Output, job: JobId, why: &str) {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::Args;
 use quorla_client::{
-    Error, JobRequest, JobState, StepTerms, Steps, When,
+    Error, JobRequest, JobState, StepTerms, When,
     limits::{NAME_BYTES_MAX, OUTPUT_TAIL_BYTES_MAX},
     words::shell_words,
 };
@@ -20,17 +20,20 @@ use crate::{
     fault::Fault,
     file::{get, send::Sender},
     output::{Output, printed},
+    script::{Script, ScriptStep, patiently},
 };
 
 pub(crate) const EXAMPLES: &str = "Examples, for a script that runs as a job:\n  \
     plan=$(quorla step plan -- ./plan.sh)\n  echo \"$plan\" | quorla step build --stdin --attempts 3 -- ./build.sh\n  \
     quorla step bundle --save dist -- npm run build\n  quorla step deploy --files dist=dist -- ./deploy.sh\n  \
     quorla step unlock --when end -- ./unlock.sh\n  quorla step book --undo ./unbook.sh -- ./book.sh\n\n\
-    A step runs once. A repeated step with the same name and command prints the recorded output and does not run \
-    again, even after the script has restarted. So use each name for one step only. Only \
+    Each `quorla step` is a step of its own, also in a loop. When the script restarts, it prints the recorded output and does \
+    not run again. Steps of one name are matched by their command, input and variables, and then by their order, so equal ones \
+    can't run at the same time. A failed step runs again in a retry, unless another step has followed it. Only \
     the standard output of a step that succeeded is printed here, and `quorla job logs` shows the rest.\n\n\
     A step is a job of its own. It has the same --files or --working-directory as the script's job, and the same user, \
-    variables, secrets, constraints and sandbox. It does not see what the script has written: pass that with --files. What it keeps \
+    variables, secrets, constraints and sandbox. It does not see what the script has written: pass that with --files. It is \
+    refused if the script has changed a variable or its directory, and the step would not see that. What it keeps \
     with --save appears in the script's current directory, also after a restart. While a step waits for a free slot, \
     or takes longer than some seconds, the script is stopped so that it needs no slot. It restarts from the top when \
     the step has ended, so put everything that has side effects into steps.\n\n\
@@ -45,12 +48,15 @@ const DIRECTORY_HELP: &str = "Working directory, which must exist on the node [d
 #[derive(Debug, Args)]
 #[command(mut_arg("working_directory", |flag| flag.help(DIRECTORY_HELP)))]
 pub(crate) struct Step {
-    /// Name of the step; it must be unique within the script
+    /// Name of the step
     #[arg(value_name = "NAME")]
     step: String,
     /// Read standard input to its end, and pass it to the step [default: the step has no input]
     #[arg(long)]
     stdin: bool,
+    /// Variables that the script has changed and the step does not need, separated by commas: TOKEN,npm_* or *
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    ignore_env: Vec<String>,
     /// Only register the step now; it runs when the job ends (end), or when the job fails or times out (failure)
     #[arg(long, value_parser = occasion, value_name = "end|failure")]
     when: Option<When>,
@@ -75,12 +81,14 @@ pub(crate) async fn run(arguments: Step, output: &Output) -> Result<Exit, Fault>
 }
 
 async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
-    let Step { step, stdin, when, undo, masked, command, request, .. } = arguments;
+    let Step { step, stdin, ignore_env, when, undo, masked, command, request, .. } = arguments;
     if request.is_named() {
         return Err(Fault::usage("run a step: its name comes first, and its job has the same name")
             .hint("Leave out --name and --idempotency-key."));
     }
-    let steps = Steps::from_env().await?.in_script(None);
+    let script = Script::from_env().await?;
+    let steps = &script.steps;
+    let inherits_files = script.job.starts_with_files();
     let stdin = input::if_asked(stdin, &format!("step {step}"), output).await?;
     let mut job = JobRequest::new(command).stdin(stdin);
     job.output_tail_bytes = OUTPUT_TAIL_BYTES_MAX;
@@ -88,18 +96,17 @@ async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
     let names_directory = request.names_directory();
     let mut job = request.apply(job, quorla_client::clock::wall_ms())?;
     if let Err(fault) = check_directory(job.working_directory.as_deref()) {
-        if names_directory || !inherits_files(&steps).await? {
+        if names_directory || !inherits_files {
             return Err(fault);
         }
         job.working_directory = None;
     }
+    script.share_surroundings(&step, &mut job, &ignore_env)?;
     patiently(async || files.fill(vec![&mut job], Sender::in_job(steps.client(), output)).await).await?;
     super::advice::warn(&job, output);
-    let undo = match undo {
-        Some(undo) => Some(undo_of(&steps, &step, &job, &undo).await?),
-        None => None,
-    };
-    let end = steps.finish_with(&step, 0, job, StepTerms { when, undo }).await?;
+    let undo = undo.map(|undo| undo_of(&step, &job, &undo, inherits_files)).transpose()?;
+    let end =
+        script.finish(ScriptStep { job: job.name(&step), question: None, terms: StepTerms { when, undo } }).await??;
     if when.is_some() {
         return if output.is_structured() {
             printed(output, &show::document(&end.job, output), Exit::OK)
@@ -134,28 +141,12 @@ async fn see_through(arguments: Step, output: &Output) -> Result<Exit, Fault> {
     Ok(Exit::of_run(&end.job))
 }
 
-/// Whether the script's job has files. The step then finds a program with a relative path in its own copy of them.
-async fn inherits_files(steps: &Steps) -> Result<bool, Fault> {
-    let script = patiently(async || Ok(steps.client().info(steps.job()).await?)).await?;
-    Ok(script.starts_with_files())
-}
-
-/// R40: a script waits while the cluster is out of reach, and does not fail.
-async fn patiently<T>(mut work: impl AsyncFnMut() -> Result<T, Fault>) -> Result<T, Fault> {
-    loop {
-        match work().await {
-            Err(fault) if matches!(fault.exit, Exit::UNAVAILABLE | Exit::UNKNOWN) || fault.code == "overloaded" => {}
-            done => return done,
-        }
-    }
-}
-
 fn occasion(text: &str) -> Result<When, &'static str> {
     text.parse().ok().filter(|when| *when != When::Success).ok_or("write end or failure")
 }
 
 /// The undo of a step has the same options. Plain words run without a shell, so that a relative program is found as for a step.
-async fn undo_of(steps: &Steps, name: &str, step: &JobRequest, undo: &str) -> Result<JobRequest, Fault> {
+fn undo_of(name: &str, step: &JobRequest, undo: &str, inherits_files: bool) -> Result<JobRequest, Fault> {
     let words: Vec<String> = undo.split_whitespace().map(str::to_owned).collect();
     if words.is_empty() {
         return Err(Fault::usage("run a step: its --undo is empty").hint("Name a command, or leave it out."));
@@ -165,7 +156,7 @@ async fn undo_of(steps: &Steps, name: &str, step: &JobRequest, undo: &str) -> Re
     let mut name = format!("undo {name}");
     name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
     let mut undo = JobRequest { command, not_before_ms: None, save: Vec::new(), ..step.clone() }.name(name).stdin("");
-    if undo.files.is_empty() && !inherits_files(steps).await? {
+    if undo.files.is_empty() && !inherits_files {
         here::resolve(&mut undo);
     }
     check_directory(undo.working_directory.as_deref()).map(|()| undo)

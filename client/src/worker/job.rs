@@ -236,7 +236,7 @@ impl<I> Job<I> {
     ) -> Result<EventPublished, Failure> {
         let unfit =
             |error| Failure::with_code(Failure::UNFIT, format!("write the input of the event {event}: {error}"));
-        let mut input = serde_json::to_value(&Finite(input)).map_err(unfit)?;
+        let mut input = serde_json::to_value(Finite(input)).map_err(unfit)?;
         // The order of a hash map differs between attempts.
         input.sort_all_objects();
         let input = input.to_string();

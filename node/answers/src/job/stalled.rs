@@ -48,6 +48,7 @@ pub(crate) async fn add_stalled(
                 since_ms: stuck.now_ms.saturating_sub(stall.for_ms),
                 paused: None,
                 step: None,
+                command: None,
                 team,
             }),
         }

@@ -178,7 +178,7 @@ impl<R: Records> Transaction<'_, R> {
         let input = self.kept_input(step.team(), event);
         let json = as_json(&input, str::from_utf8(&input).is_ok());
         let received = ReceivedEvent { at_ms: event.at.0, number: event.number };
-        let received = Some(received).filter(|_| !self.replays_before(SEEN_IS_FINAL));
+        let received = (!self.replays_before(SEEN_IS_FINAL)).then_some(received);
         let question = step.question_mut().expect("a step that waits for an event is a question");
         question.answer = Some(Answer { text: String::from_utf8(json).expect("JSON is UTF-8"), by: Some(event.by) });
         if let Some(awaited) = &mut question.event {

@@ -80,4 +80,8 @@ class Project(Site):
 def project() -> Iterator[Project]:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with tempfile.TemporaryDirectory(prefix="quorla-tasks-") as directory, ExitStack() as stack:
-        yield Project(Path(directory), stack)
+        site = Project(Path(directory), stack)
+        # Processes start often, and must not compile their sources each time.
+        del site.env["PYTHONDONTWRITEBYTECODE"]
+        site.env.setdefault("PYTHONPYCACHEPREFIX", f"{directory}/bytecode")
+        yield site

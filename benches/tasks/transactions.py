@@ -10,9 +10,11 @@ import json
 import os
 import random
 import signal
+import subprocess
 import time
 from collections import Counter
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import psycopg
@@ -28,8 +30,8 @@ def main() -> None:
     parser.add_argument("program")
     parser.add_argument("--transactions", type=int, default=10_000)
     parser.add_argument("--nodes", type=int, default=3)
-    parser.add_argument("--kill-every", type=float, default=3.0, help="seconds")
-    parser.add_argument("--pause", type=float, default=0.01, help="seconds between an enqueue and its commit")
+    parser.add_argument("--kills", type=int, default=24)
+    parser.add_argument("--pause", type=float, default=0.02, help="seconds between an enqueue and its commit")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
     given = parser.parse_args()
     with project() as site:
@@ -37,7 +39,7 @@ def main() -> None:
         with psycopg.connect(site.database(), autocommit=True) as database:
             database.execute(TABLES)
             began = time.monotonic()
-            kills = load(site, given)
+            kills = load(site, database, given)
             waiting = "SELECT count(*) FROM quorla_outbox WHERE request IS NOT NULL AND due_ms IS NOT NULL"
             site.until(lambda: database.execute(waiting).fetchone() == (0,), "the outbox is empty")
             jobs = [client.wait(job["id"], timeout=300) for job in client.list(function="shop.tasks.ship")]
@@ -48,41 +50,52 @@ def main() -> None:
             raise site.failure("some transactions don't have exactly their job")
 
 
-def load(site: Project, given: argparse.Namespace) -> Counter[str]:
+def load(site: Project, database: Any, given: argparse.Namespace) -> Counter[str]:
     """Returns when the web processes have used up all numbers. The last worker still runs."""
     web = [*WEB, "orders", str(given.transactions), str(given.pause)]
     webs, worker = [site.run(web) for _ in range(WEB_PROCESSES)], site.run(WORKER)
     kills: Counter[str] = Counter()
     choices = random.Random(given.seed)
-    for victim in itertools.cycle(["web", "node", "web", "worker"]):
-        time.sleep(given.kill_every * choices.uniform(0.5, 1.5))
+
+    def has_reached(number: int) -> bool:
         if any(process.poll() for process in [*webs, worker]):
             raise site.failure("a process has failed by itself")
-        running = [at for at, process in enumerate(webs) if process.poll() is None]
-        if not running:
-            break
-        kills[victim] += 1
+        return bool(database.execute("SELECT last_value >= %s FROM numbers", [number]).fetchone()[0])
+
+    # By the progress, and not by the time, so that a slow machine sees as many kills.
+    for turn, victim in zip(range(given.kills), itertools.cycle(["web", "node", "web", "worker"])):
+        number = int((turn + choices.uniform(0.5, 1)) * given.transactions / (given.kills + 1))
+        site.until(partial(has_reached, number), f"transaction {number} has begun")
         if victim == "node":
-            before = site.nodes()
-            os.kill(choices.choice(list(before.values())), signal.SIGKILL)
-            time.sleep(1)
-            site.until(lambda: site.nodes() != before or restart_nodes(site), "the node runs again")  # noqa: B023
-            continue
-        at = choices.choice(running)
-        process = worker if victim == "worker" else webs[at]
-        with suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
-        if victim == "worker":
+            kill_node(site, choices.choice(list(site.nodes().values())))
+        elif victim == "worker":
+            kill(worker)
             worker = site.run(WORKER)
         else:
+            at = choices.randrange(WEB_PROCESSES)
+            if not kill(webs[at]):
+                continue
             webs[at] = site.run(web)
+        kills[victim] += 1
+    site.until(lambda: has_reached(0) and all(process.poll() == 0 for process in webs), "all transactions have ended")
     return kills
 
 
-def restart_nodes(site: Project) -> None:
-    site.dev.send_signal(signal.SIGUSR1)
-    time.sleep(0.5)
+def kill(process: subprocess.Popen[bytes]) -> bool:
+    """False if it had ended."""
+    with suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+    return process.wait() == -signal.SIGKILL
+
+
+def kill_node(site: Project, process: int) -> None:
+    def runs_again() -> bool:
+        time.sleep(0.5)
+        site.dev.send_signal(signal.SIGUSR1)
+        return process not in site.nodes().values()
+
+    os.kill(process, signal.SIGKILL)
+    site.until(runs_again, "the node runs again")
 
 
 def verdict(database: Any, client: Any, jobs: list[Any]) -> tuple[dict[str, int], dict[str, int]]:

@@ -24,8 +24,10 @@ from wagtail.models import Page
 
 with transaction.atomic():
     HomePage.objects.get().add_child(instance=Page(title="Rhubarb")).save_revision().publish()
-    Document.objects.create(title="Prices", file=ContentFile(b"4", name="prices.txt")).delete()
+    Document.objects.create(title="Prices", file=ContentFile(b"4", name="prices.txt"))
 """
+
+DELETE = "from wagtail.documents.models import Document; Document.objects.get().delete()"
 
 EFFECTS = """
 import json, os
@@ -45,6 +47,10 @@ def main() -> None:
             command = [sys.executable, "manage.py", *words, "-v0"]
             return subprocess.check_output(command, env=site.env, cwd=directory, text=True)
 
+        def wait_for_tasks() -> Counter[str]:
+            site.until(lambda: not manage("quorla_outbox"), "the outbox is empty")
+            return Counter(f"{job['name']} {client.wait(job['id'], timeout=300)['state']}" for job in client.list())
+
         subprocess.run([sys.executable, "-m", "wagtail.bin.wagtail", "start", "cms"], cwd=site.directory, check=True)
         with (directory / "cms/settings/base.py").open("a") as settings:
             settings.write(SETTINGS)
@@ -53,8 +59,9 @@ def main() -> None:
         before = json.loads(manage("shell", "-c", EFFECTS))
         # SQLite takes one writer at a time.
         site.run([sys.executable, "manage.py", "quorla_worker", "--processes", "1", "--slots", "1"], directory)
-        site.until(lambda: not manage("quorla_outbox"), "the outbox is empty")
-        ends = Counter(f"{job['name']} {client.wait(job['id'], timeout=300)['state']}" for job in client.list())
+        wait_for_tasks()
+        manage("shell", "-c", DELETE)
+        ends = wait_for_tasks()
         after = json.loads(manage("shell", "-c", EFFECTS))
         print(json.dumps({"without_a_worker": before, "with_a_worker": after, "jobs": ends}))
         if any(before.values()) or not all(after.values()) or not all(end.endswith(" succeeded") for end in ends):

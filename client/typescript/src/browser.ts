@@ -12,6 +12,7 @@ export {
   type MatchingOptions,
   type Output,
   type ReadOptions,
+  type RetryOptions,
   type SearchOptions,
   type SubmitMiddleware,
   type WaitOptions,

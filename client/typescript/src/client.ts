@@ -3,6 +3,7 @@
 import { archiveIncomplete, type Changing, pairs, plain } from "./administration.js";
 import { type Duration, toMs } from "./amounts.js";
 import { withCurrentContext } from "./carried.js";
+import { type Amount, toBudget } from "./costs.js";
 import { Erasures } from "./erasures.js";
 import { JobNotSucceeded, log, NotNow, OutcomeUnknown, QuorlaError, Refused, WaitTimedOut } from "./errors.js";
 import { attached, type NewJob, resultText, warnOfChanges } from "./files/large.js";
@@ -86,6 +87,20 @@ export interface Filters extends ReadOptions {
 export interface MatchingOptions extends Omit<Filters, "archive"> {
   /** Only says which jobs would be changed. */
   dryRun?: boolean;
+}
+export interface RetryOptions {
+  /** This step and those after it run again, even if they have succeeded. */
+  fromStep?: string;
+  /** Another input. It is refused while a step would be kept that has had an effect with the old one. */
+  value?: unknown;
+  /** For a run: uses the current version of its definition. */
+  latest?: boolean;
+  /** Starts it even if the jobs in its `after` have not ended in the required way. */
+  ignoreAfter?: boolean;
+  /** Runs the failed steps again that the job has acted on. Its `kept_failures` names them. */
+  rerunFailures?: boolean;
+  /** Another budget. What the job has spent counts toward it. */
+  budget?: Amount;
 }
 export interface SearchOptions extends Filters {
   /** Reads the text as a regular expression, in the syntax of ripgrep. */
@@ -380,8 +395,9 @@ export class Client extends Erasures {
    * Retries all jobs that match the filters and have no retry yet, the oldest first. Without `state`, these are the jobs
    * that have failed or exceeded their deadline.
    */
-  retryMatching(options: MatchingOptions = {}): Promise<api.ChangedJobs> {
-    return this.#changeMatching("retry", {}, options);
+  retryMatching(options: MatchingOptions & Pick<RetryOptions, "rerunFailures"> = {}): Promise<api.ChangedJobs> {
+    const { rerunFailures, ...matching } = options;
+    return this.#changeMatching("retry", { rerun_failures: rerunFailures }, matching);
   }
 
   async #changeMatching(verb: string, body: object, options: MatchingOptions): Promise<api.ChangedJobs> {
@@ -409,14 +425,17 @@ export class Client extends Erasures {
    * `latest`, a run gets the current version of its definition, and keeps its due time, parameters and input. A job that
    * its `after` has skipped keeps that condition, unless `ignoreAfter` is true.
    */
-  async retry(
-    job: string,
-    options: Changing & { fromStep?: string; value?: unknown; latest?: boolean; ignoreAfter?: boolean } = {},
-  ): Promise<string> {
-    const { fromStep, value, latest, ignoreAfter } = options;
-    if (value !== undefined) warnOfKept(await this.info(job, options), fromStep);
-    const isChanged = fromStep !== undefined || value !== undefined || latest || ignoreAfter;
-    const changes = isChanged ? { from: fromStep, input: plain(value), latest, ignore_after: ignoreAfter } : undefined;
+  async retry(job: string, options: Changing & RetryOptions = {}): Promise<string> {
+    const { fromStep, value, latest, ignoreAfter, rerunFailures, budget } = options;
+    const all = {
+      from: fromStep,
+      input: plain(value),
+      latest: latest || undefined,
+      ignore_after: ignoreAfter || undefined,
+      rerun_failures: rerunFailures || undefined,
+      budget: budget === undefined ? undefined : toBudget(budget),
+    };
+    const changes = value !== undefined || Object.values(all).some((one) => one != null) ? all : undefined;
     return (
       await this.ask<api.Submitted>("POST", `${route("jobs", job)}/${changes ? "rerun" : "retry"}`, changes, options)
     ).job_id;
@@ -523,17 +542,6 @@ export function hasEnded({ state }: { state: api.JobState }): boolean {
 
 function kept(noun: string, archive?: boolean): string {
   return archive ? `archive/${noun}` : noun;
-}
-
-/** Warns about the steps that a retry with another input does not repeat. */
-function warnOfKept({ id, state, run_steps = [], steps, tasks }: api.JobView, fromStep?: string): void {
-  if (state === "succeeded" && fromStep === undefined) return;
-  const from = run_steps.findIndex(({ name }) => name === fromStep);
-  const kept = run_steps.slice(0, from < 0 ? undefined : from).filter((step) => step.state === "succeeded");
-  const names = kept.map(({ name }) => name).join(", ");
-  if (names) log.warn(`these steps keep their results from the old input, unless fromStep repeats them: ${names}`);
-  else if (!run_steps.length && (steps || tasks?.succeeded))
-    log.warn(`the steps or tasks of job ${id} that have succeeded keep their results from the old input`);
 }
 
 function deadline({ timeout }: WaitOptions): number {

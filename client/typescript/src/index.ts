@@ -12,7 +12,7 @@ import { scope } from "./steps/scope.js";
 
 export * from "./browser.js";
 export { currentContext, withContext } from "./node/context.js";
-export type { AskOptions, Job, ReceiveOptions, RunOptions, RunResult, StepOptions } from "./steps/job.js";
+export type { AskOptions, Job, ReceiveOptions, RunOptions, RunResult, StepOptions, TimerOptions } from "./steps/job.js";
 export type { Racer } from "./steps/races.js";
 export type { CallMiddleware, FunctionOptions, OfferOptions } from "./worker/offer.js";
 export { Worker, type WorkerOptions } from "./worker/worker.js";

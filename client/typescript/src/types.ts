@@ -1848,6 +1848,10 @@ export type JobView = {
   labels: Record<string, string>;
   /** Recorded steps that its last attempt has not requested. Set where a job is looked up. */
   left_out_steps?: Array<string>;
+  /** Failed steps that it has acted on, and that a retry does not run again. */
+  kept_failures?: Array<string>;
+  /** Whether its agent got a recorded answer of a model, although the instructions or the tools had changed. */
+  has_reused_turns?: boolean;
   /** The parts of its latest attempt that contained a secret, and were changed by masking. */
   masked?: Array<MaskedPart>;
   /** Its name. */
@@ -2798,6 +2802,8 @@ export type QuestionAnswered = {
 
 /** A job that is a question. */
 export type QuestionView = {
+  /** The event that has answered it. */
+  received?: ReceivedEvent | null;
   /** The answer, if there is one. */
   answer?: string | null;
   /** Who gave it: a name, or the fingerprint of a key. None if it is the default answer. */
@@ -2914,6 +2920,10 @@ export type Reason = {
 
 /** A step that was requested before. */
 export type RecordedStep = {
+  /** Whether it was undone, or a person has asked to repeat it. It runs afresh when it is requested. */
+  is_void?: boolean;
+  /** The event that it has received. */
+  received?: ReceivedEvent | null;
   /** How many steps of this name came before. */
   count: number;
   /** When it ended, in milliseconds since 1970. */
@@ -2965,6 +2975,8 @@ export type RejectionReason = "down" | "draining" | "stopping" | "label_differs"
 
 /** Recorded steps, in the order in which they were first requested. */
 export type ReplayPage = {
+  /** The job that has begun these steps: this one, or the first one that it retries. */
+  first_job?: string | null;
   /** The number of the next one, if there may be more. */
   next?: number | null;
   /** On the first page: the order that the program has recorded. Null if its steps began before nodes kept one. */
@@ -3519,6 +3531,8 @@ export type StepsAwaited = {
 
 /** Recorded steps that an attempt has not requested. */
 export type StepsLeftOut = {
+  /** Set if the effect must not start. The program waits for this question, and then asks again. */
+  stop?: string | null;
   /** Their names, such as `pay`, or `pay #2` for the second one of that name; at most 100. */
   left_out: Array<string>;
 };
@@ -3965,4 +3979,17 @@ export type WorkspaceVersion = {
 export type Written = {
   /** The writes, in order. */
   writes: Array<CallWrite>;
+};
+
+/** An effect that a program is about to start, and that no earlier attempt has recorded. */
+export type NextEffect = {
+  name: string;
+  fingerprint?: string | null;
+  asks_model?: boolean;
+};
+
+/** When the event that a step has got was published. In a race, the earlier event wins. */
+export type ReceivedEvent = {
+  at_ms: number;
+  number: number;
 };

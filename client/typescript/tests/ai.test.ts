@@ -220,16 +220,17 @@ test("a question without an answer in time is denied", async (t) => {
   assert.deepEqual([await run.result(), sent, names(run)], ["Done", [], ["Run send_mail?"]]);
 });
 
-test("a step that is refused ends the run, and is not told to the model", async (t) => {
-  let attempts = 0;
+test("a call with another input stops the job, and the model is not told", async () => {
+  let starts = 0;
   const agent = (job: Job) => {
-    const attempt = ++attempts;
-    const inputSchema = z.object({}).transform(() => ({ attempt }));
+    const start = ++starts;
+    const inputSchema = z.object({}).transform(() => ({ start }));
     const tools = { count: tool({ inputSchema, execute: () => "counted" }) };
-    const settings = { model: openai("smart"), prompt, tools, stopWhen: isStepCount(attempt) };
-    return generateText(durable(settings, job)).then(() => undefined);
+    return generateText(durable({ model: openai("smart"), prompt, tools, stopWhen }, job));
   };
-  assert.match((await check(t, agent, [calls(["count", {}])])).failure?.message ?? "", /step_differs/);
+  const { run, model } = await inMemory(agent, new ToolCall("count"), "Done");
+  assert.match((await run.question()).name, /The step tool\/count.* differs/);
+  assert.equal(model.calls.length, 1);
 });
 
 test("models that would not be durable are refused", async (t) => {

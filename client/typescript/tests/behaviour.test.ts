@@ -107,16 +107,18 @@ inBoth("an option of the call wins over the default, and a failure has its cause
   assert.deepEqual([String(failure), String(failure?.cause)], ["RangeError: too early", "SyntaxError: inner"]);
 });
 
-inBoth("the steps after a fallback are undone and run again", async (cluster) => {
-  const run = await cluster.run(functions.fallback);
-  assert.equal(await run.result(), "LAST!");
-  assert.deepEqual(effects, ["first!", "second", "SECOND", "last!", "first!", ["SECOND", "SECOND"], "FIRST", "last!"]);
-  assert.deepEqual(names(run), ["first", "second", "use", "last"]);
+inBoth("the steps after a fallback run again only if a person says so", async (cluster) => {
+  const run = await cluster.run(functions.fallback, null, { attempts: 1 });
+  const retry = await run.retry({ rerunFailures: true });
+  assert.equal(await retry.result(), "LAST!");
+  assert.deepEqual(effects, ["first!", "second", "SECOND", "last!", ["SECOND", "SECOND"], "first!", "FIRST", "last!"]);
   assert.match(warnings.join(), /has left out steps .*: second/);
 });
 
-inBoth("a step with another input is refused", async (cluster) => {
-  assert.match(String((await cluster.run(functions.careless)).failure), new RegExp(`${effects[0]}.*step_differs`));
+inBoth("a step with another input stops its job", async (cluster) => {
+  const run = await cluster.start(functions.careless);
+  assert.match((await run.question()).name, new RegExp(`The step note differs.*${effects[0]}`));
+  await run.cancel();
 });
 
 inBoth("clean-up runs last and backwards", async (cluster) => {
@@ -403,7 +405,9 @@ inBoth("an unchecked failure runs again if no step has followed it", async (clus
   assert.equal(new Set(effects).size, 2);
 });
 
-inBoth("new steps give no further attempts to a function that skips recorded ones", async (cluster) => {
-  assert.equal((await cluster.run(functions.wandering)).state, "failed");
-  assert.deepEqual(effects, ["ask", "ask", "ask"]);
+inBoth("a function that skips a recorded step stops before its new one", async (cluster) => {
+  const run = await cluster.start(functions.wandering);
+  assert.match((await run.question()).name, /passed over recorded steps: ask 1/);
+  assert.deepEqual(effects, ["ask"]);
+  await run.cancel();
 });

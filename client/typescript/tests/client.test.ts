@@ -156,15 +156,14 @@ test("definitions start by name and by event, and the cluster's events have no g
   }
 });
 
-test("a retry with another input names the steps that keep their results", async () => {
+test("a retry with another input is refused while a step would keep its result", async () => {
   const steps = [
     { name: "fetch", job: job(["true"]) },
     { name: "check", job: job(["false"]) },
   ];
   await client.applyDefinition({ name: "nightly", steps });
   const { id } = await client.wait(await client.startRun("nightly", 1));
-  await client.retry(id, { value: 2 });
-  assert.match(warnings.at(-1) ?? "", /keep their results from the old input, .*: fetch$/);
+  await assert.rejects(client.retry(id, { value: 2 }), /the step fetch has run with the old input/);
 });
 
 test("secrets are set and removed, and audited", async () => {

@@ -29,6 +29,12 @@ async function across(name: string, input: unknown, before: Worker, later: Worke
     "yes",
   );
   try {
+    const stopOrEnd = async () => {
+      const { state, reason } = await client.info(job);
+      if (reason?.includes("stopped for a person")) throw new Error(reason);
+      return ["succeeded", "failed"].includes(state);
+    };
+    await eventually("it ends or stops", stopOrEnd);
     return await client.result(job);
   } finally {
     later.stop();
@@ -66,8 +72,33 @@ test("a schema that gains fields with defaults leaves recorded steps as they are
 test("a changed value still differs", async () => {
   for (const [name, change] of Object.entries({ amount: { amount: 41 }, note: { note: "other" } })) {
     const ended = across(name, ORDER, shop(name, Order, []), shop(name, Later, [], change));
-    await assert.rejects(ended, new RegExp(`input.${name} was.*step_differs`));
+    await assert.rejects(ended, /differs from the recorded one/);
   }
+});
+
+test("new code may add steps, and its sleeps take no other's record", async () => {
+  const ran: string[] = [];
+  const withCode = (version: string) => {
+    const worker = new Worker();
+    const later = async (_: null, job: Job) => {
+      await job.sleep("1h");
+      await job.step("added", () => ran.push("added"));
+      await job.sleep("20d", { name: "trial" });
+      return earlier(null, job, false);
+    };
+    const earlier = async (_: null, job: Job, hasTrial = true) => {
+      if (hasTrial) await job.sleep(1, { name: "trial" });
+      await job.sleep(2);
+      await job.step("mail", () => ran.push("mail"));
+      return job.ask("Ship?");
+    };
+    worker.function("sleeper", version === "later" ? later : earlier);
+    return worker;
+  };
+  assert.deepEqual(
+    [await across("sleeper", null, withCode("earlier"), withCode("later")), ran],
+    ["yes", ["mail", "added"]],
+  );
 });
 
 test("all steps and attempts see the same generated default", async () => {

@@ -12,7 +12,7 @@ import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { api } from "quorla";
-import { DevCluster, type DevOptions } from "quorla/testing";
+import { Cluster, DevCluster, type DevOptions, type ModelRequest } from "quorla/testing";
 
 export const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
 export const ROOT = join(PACKAGE, "../..");
@@ -22,6 +22,8 @@ export const PYTHON = process.env.QUORLA_TESTS_PYTHON ?? "python3";
 const PATIENCE_MS = 120_000;
 /** The exit code of `scripts/needs.sh` for a test that may be left out. */
 const LEFT_OUT = 77;
+/** The clusters in memory that stand for providers. Their server does not keep them. */
+const served: Cluster[] = [];
 
 /** A file of the repository. */
 export function read(path: string): string {
@@ -119,4 +121,23 @@ export class Process {
     assert.equal(await this.ended, 0, this.stdout + this.stderr);
     return this.stdout;
   }
+}
+
+/** Lets the model `smart` of a real cluster give these answers to chat completions. */
+export async function serveModel(cluster: DevCluster, answer: (body: ModelRequest) => unknown): Promise<void> {
+  const models = new Cluster();
+  models.model("smart", answer as () => string);
+  const { baseURL, apiKey } = await eventually("the models listen", () => {
+    try {
+      return models.client.openai;
+    } catch {
+      return undefined;
+    }
+  });
+  served.push(models);
+  await cluster.client.setSecret("provider", apiKey);
+  const directory = mkdtempSync(join(tmpdir(), "quorla-typescript-"));
+  const provider = `url = "${baseURL}"\nmodel = "smart"\nsecret = "provider"\nprice = { input = 1, output = 1 }`;
+  writeFileSync(join(directory, "models.toml"), `name = "models"\n[[models.smart]]\n${provider}\n`);
+  await cluster.quorla("apply", join(directory, "models.toml")).finally(() => rmSync(directory, { recursive: true }));
 }

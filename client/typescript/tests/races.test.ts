@@ -43,9 +43,11 @@ const nativeAny = worker.function("native_any", async (_: null, job) => {
   await job.ask("Go on?");
   return word;
 });
-const lostTimer = worker.function("lost_timer", (_: null, job) =>
-  Promise.race([job.ask("Ship?"), sleep(3_600_000, "", { signal: job.signal })]),
-);
+const heartbeat = worker.function("heartbeat", (_: null, job) => {
+  const beat = (): Promise<void> => sleep(3_600_000, null, { signal: job.signal }).then(beat, () => {});
+  void beat();
+  return job.ask("Ship?");
+});
 const approval = worker.function("approval", async (ms: number, job) => {
   const asked = job.timeout(ms, async () => {
     await job.call(note, "asking");
@@ -109,27 +111,27 @@ inBoth("a timer that has won a race wins it in every attempt", async (cluster) =
   assert.deepEqual(effects, ["refund"]);
 });
 
-inBoth("Promise.any keeps its winner, also when a failed step runs again", async (cluster) => {
+inBoth("Promise.any keeps its winner, and the failure before it", async (cluster) => {
   const run = await cluster.start(nativeAny, null, { attempts: 2, backoff: "1ms" });
   await run.question("Go on?");
   await (await run.question("Ship?")).answer("ship");
   assert.equal(await finish(run, "Ship?"), "refund");
-  assert.deepEqual(effects.toSorted(), ["fails once!", "fails once!", "first!", "first!", "refund"]);
+  assert.deepEqual(effects.toSorted(), ["fails once!", "fails once!", "first!", "refund"]);
 });
 
-inBoth("a branch that can't be taken again fails before the other", async (cluster) => {
+inBoth("a branch that can't be taken again stops before the other", async (cluster) => {
   const run = await cluster.start(nativeTimer, null);
   await untilItWaits(run);
   world.isChanged = true;
-  await assert.rejects(finish(run, "slow"));
-  assert.match(String(run.failure), /has now taken the other.*Use job.race or job.timeout/s);
+  await run.steps.find((step) => step.name === "slow")?.wait();
+  await run.answer("yes");
+  assert.match((await run.question()).name, /start the step ship, but has passed over recorded steps: refund/);
   assert.deepEqual(effects, ["refund"]);
+  await run.cancel();
 });
 
-inBoth("a timer that can't fire is warned of", async (cluster) => {
-  const run = await cluster.start(lostTimer, null);
-  await eventually("it warns", () => /timer of 3600000 ms can't fire. Use job.timeout/.test(warnings.join()));
-  await run.cancel();
+test("timers that would wake a waiting job for ever are refused", async () => {
+  assert.match(String((await new Cluster(worker).run(heartbeat, null)).failure), /timer after timer/);
 });
 
 inBoth("a durable timeout cancels its steps", async (cluster) => {

@@ -11,7 +11,7 @@ log.warn = () => {};
 test("a random value outside of a step fails at once", async () => {
   const own = new Worker();
   const careless = own.function("careless", (_: null, job) => job.call(note, String(Math.random())));
-  assert.match(String((await new Cluster([own, worker]).run(careless)).failure), /step_differs.*job\.step/);
+  await assert.rejects(new Cluster([own, worker]).run(careless), /The step note differs from the recorded one/);
 });
 
 test("a test that is stuck says what is missing", async () => {

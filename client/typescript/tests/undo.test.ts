@@ -106,7 +106,9 @@ function inBoth(claim: string, check: (cluster: AnyCluster) => Promise<void>): v
 inBoth("a payment with another input asks after a retry", async (cluster) => {
   for (const [answer, result] of Object.entries({ done: "PAY", "not-done": "MORE" })) {
     const run: Run = await cluster.run(script, [PAY, { value: "mail!" }]);
-    const retry: Run = await run.retry({ value: [{ ...PAY, value: "more" }] });
+    const value = [{ ...PAY, value: "more" }];
+    await assert.rejects(run.retry({ value }), /the step pay has run with the old input/);
+    const retry: Run = await run.retry({ value, fromStep: "pay" });
     assert.deepEqual([(await retry.question()).name, effects.splice(0)], ["pay", ["pay", "mail!"]]);
     await retry.answer(answer);
     assert.deepEqual([await retry.result(), effects.splice(0).length], [[result], Number(answer === "not-done")]);
@@ -163,11 +165,11 @@ inBoth("a person is told of an interrupted step", async (cluster) => {
   );
 });
 
-inBoth("an undo that was not needed is retried only on demand", async (cluster) => {
+inBoth("an undo that was not needed is not retried", async (cluster) => {
   const run = await cluster.run(script, [{ value: "seat", name: "book", undo: "take_back" }]);
   const undo = (await Array.fromAsync(cluster.client.steps(run.id))).find(({ kind }) => kind === "undo");
   assert(undo);
-  await assert.rejects(cluster.client.retry(undo.job.id), /--ignore-after/);
+  await assert.rejects(cluster.client.retry(undo.job.id, { ignoreAfter: true }), /nothing to undo/);
   assert.deepEqual(effects, ["seat"]);
 });
 
@@ -178,6 +180,7 @@ inBoth("a failed undo is in the failure once, and its retry undoes the step", as
   assert(undo);
   assert.equal(run.failure?.message, `pay!; the undo of the step book failed, see job ${undo.id}`);
   assert.equal((await (await undo.retry()).wait()).state, "succeeded");
+  await assert.rejects(undo.retry(), /undone already/);
   assert.equal((await (await run.retry()).wait()).state, "succeeded");
   assert.deepEqual(effects, ["seat", "pay!", "undo", "undo", "seat", "pay!"]);
 });

@@ -3,6 +3,7 @@
 import type { LanguageModel } from "ai";
 import { Failure } from "../errors.js";
 import type { Job } from "../steps/job.js";
+import { TURN_HEADER } from "../steps/models.js";
 
 type Model = Extract<LanguageModel, { specificationVersion: "v4" }>;
 
@@ -29,7 +30,8 @@ export function clusterModel(model: LanguageModel, job: Job<unknown>): Model {
   // Otherwise the SDK sends references to earlier answers, which a node remembers only for a while.
   const stateless = ({ providerOptions, ...options }: Parameters<Model["doStream"]>[0]) => {
     const own = format === "responses" && { openai: { ...providerOptions?.openai, store: false } };
-    return { ...options, providerOptions: { ...providerOptions, ...own } };
+    const headers = { ...options.headers, [TURN_HEADER]: "true" };
+    return { ...options, headers, providerOptions: { ...providerOptions, ...own } };
   };
   return {
     specificationVersion: "v4",

@@ -9,7 +9,7 @@ import { jsonOrText } from "../errors.js";
 import { Limit } from "../time.js";
 import type { RecordedStep, ReplayPage } from "../types.js";
 import { parseValue, stringify, toText } from "../wire.js";
-import type { Step, Terms } from "./runner.js";
+import type { Post, Step, Terms } from "./step.js";
 
 export const DEFAULTS_STEP = "generated defaults";
 /** Of the values that one such step records. More take several steps. */
@@ -17,7 +17,6 @@ const STEP_BYTES_MAX = 48 * 1024;
 /** A longer value is no id or time, but what a transform has made of the input. */
 const VALUE_CHARS_MAX = 1024;
 
-type Post = <T>(what: string, body: object) => Promise<T>;
 /** A step of an export that a test replays. */
 export type ExportedStep = Pick<RecordedStep, "name" | "count" | "input"> & { result?: RecordedStep["output"] };
 type Fields = Record<string, unknown>;
@@ -38,20 +37,19 @@ export class Defaults {
 
   constructor(private post: Post) {}
 
-  /** Takes what earlier attempts have generated, and returns the numbers of those steps. */
-  load(records: Pick<RecordedStep, "name" | "count" | "number" | "output">[]): number[] {
+  /** Takes what earlier attempts have generated. */
+  load(records: Pick<RecordedStep, "name" | "count" | "output">[]): void {
     const own = records.filter(({ name }) => name === DEFAULTS_STEP);
     for (const { count, output } of own) {
       this.#count = Math.max(this.#count, count + 1);
       for (const [path, value] of Object.entries(parseValue(toText(output ?? "{}")))) this.#generated.set(path, value);
     }
-    return own.map(({ number }) => number);
   }
 
   /** Takes the defaults and the inputs of an export. */
   follow(steps: ExportedStep[]): void {
     this.#exported = new Map(steps.map((step) => [`${step.count} ${step.name}`, step.input]));
-    this.load(steps.map((step) => ({ ...step, number: -1, output: step.result })));
+    this.load(steps.map((step) => ({ ...step, output: step.result })));
   }
 
   /** What a schema has made of `given`, with the same defaults in every attempt. */

@@ -21,19 +21,20 @@ import {
 import { never } from "../time.js";
 import type { EventPublished, Progress } from "../types.js";
 import { type Done, decode, encode, type Received } from "../values.js";
-import { cut, exceeds, RESULT_BYTES_MAX, toBytes, toText } from "../wire.js";
+import { cut, RESULT_BYTES_MAX, toBytes, toText } from "../wire.js";
 import { limited } from "./failures.js";
 import { journals } from "./journal.js";
+import { ModelRequests } from "./models.js";
 import { isName, NAME_BYTES_MAX, programName, questionName } from "./names.js";
-import { checkRacers, madeOf, type Raced, type Racer, race } from "./races.js";
-import { digest } from "./replay.js";
-import { checkUnmasked, handled, type Runner, type Step, whole } from "./runner.js";
+import { Publications, type PublishOptions } from "./publications.js";
+import { checkRacers, given, madeOf, type Raced, type Racer, race } from "./races.js";
+import { checkUnmasked, whole } from "./results.js";
+import type { Runner } from "./runner.js";
 import { scope } from "./scope.js";
+import { localInput, type Step, timerQuestion } from "./step.js";
 import { outputs } from "./writes.js";
 
 const PROGRESS_BYTES_MAX = 256;
-/** Of a longer input of `job.step`, only a digest is recorded, unless an undo needs it. */
-const LOCAL_INPUT_BYTES_MAX = 16 * 1024;
 
 type Index<I> = I extends `${infer N extends number}` ? N : number;
 /** Any undo fits a step whose types are unknown. */
@@ -53,7 +54,7 @@ export interface StepOptions<V = never, R = never> {
 }
 type Calling<V = never, R = never> = CallOptions & StepOptions<NoInfer<V>, NoInfer<Received<R>>>;
 export interface RunOptions extends Options, StepOptions, Partial<DeferredOptions> {
-  /** False returns a failure as `exitCode`, also in later attempts once a step has followed. A timeout still throws. */
+  /** False returns a failure as `exitCode`. A timeout still throws. */
   check?: boolean;
   /** True returns the output even if the value of a secret in it was replaced with `***`. Otherwise that throws. */
   masked?: boolean;
@@ -79,6 +80,11 @@ export interface ReceiveOptions {
   /** The key that the event must have. Default: it must have none. */
   key?: EventKey;
   within?: Duration;
+}
+
+export interface TimerOptions {
+  /** With a name, it keeps its record when new code changes its time. */
+  name?: string;
 }
 
 /** What a job needs from the execution of its function. */
@@ -115,24 +121,27 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
   readonly failedSteps: string[];
   #runner: Runner;
   #host: Host;
-  #published = new Map<string, number>();
+  #publications: Publications;
+  #models: ModelRequests;
 
   constructor(runner: Runner, host: Host) {
     super(runner.store);
-    const { origin, ...given } = runner.call;
+    const { origin, ...told } = runner.call;
     this.#runner = runner;
     this.#host = host;
+    this.#publications = new Publications(runner);
+    this.#models = new ModelRequests(runner);
     journals.set(this, runner.order.journal);
     outputs.set(this, runner.writes);
-    this.id = given.job;
-    this.function = given.function;
-    this.fence = given.fence;
-    this.attempt = given.attempt;
-    this.key = given.key ?? undefined;
-    this.arrayIndex = given.array_index ?? undefined;
-    this.deadlineMs = given.deadline_ms ?? undefined;
-    this.traceparent = given.traceparent ?? undefined;
-    this.context = Object.freeze({ ...given.context });
+    this.id = told.job;
+    this.function = told.function;
+    this.fence = told.fence;
+    this.attempt = told.attempt;
+    this.key = told.key ?? undefined;
+    this.arrayIndex = told.array_index ?? undefined;
+    this.deadlineMs = told.deadline_ms ?? undefined;
+    this.traceparent = told.traceparent ?? undefined;
+    this.context = Object.freeze({ ...told.context });
     this.params = origin?.params ?? {};
     this.failedSteps = origin?.failed_steps ?? [];
     const cause = origin?.cause;
@@ -154,7 +163,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
    */
   get openai(): OpenAiSettings {
     const settings = this.store.link.openai(`/v1/jobs/${encodeURIComponent(this.id)}/attempts/${this.fence}`);
-    return { ...settings, fetch: modelFetch(this.#runner) };
+    return { ...settings, fetch: this.#models.fetch };
   }
 
   /** The same for Anthropic's client: `new Anthropic(job.anthropic)`. */
@@ -192,11 +201,9 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
       return one.value;
     };
     const settled = this.mapSettled(called, values, options);
-    return handled(
-      madeOf(
-        settled.then((all) => all.map(result)),
-        settled,
-      ),
+    return given(
+      settled.then((all) => all.map(result)),
+      settled,
     );
   }
 
@@ -250,10 +257,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
    * again, it runs again. To prevent that, call it within `job.step`.
    */
   exec(step: string, command: readonly string[], options: ExecOptions = {}): Promise<ExecResult> {
-    return this.store.during(async () => {
-      await this.#runner.order.journal.commit();
-      return this.#runner.client.exec(step, command, { signal: this.signal, ...options });
-    });
+    return this.#runner.effect(() => this.#runner.client.exec(step, command, { signal: this.signal, ...options }));
   }
 
   /** Runs code in this process and records its result or failure. `input` is passed to it, and compared in a replay. */
@@ -265,13 +269,10 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     // What the cluster would refuse is refused here, before the work has run.
     if (typeof work !== "function")
       throw new TypeError('job.step takes a name and a function: job.step("now", Date.now)');
-    if (!isName(name))
-      throw new TypeError(
-        `"${name}" is no name of a step: use letters, digits, spaces and . _ - / :, in ${NAME_BYTES_MAX} bytes`,
-      );
+    checkName(name);
     let input = encode(options.input, "input");
     if (options.undo) limited(input, "the input of a step with an undo");
-    else if (exceeds(input, LOCAL_INPUT_BYTES_MAX)) input = JSON.stringify({ digest: digest(input) });
+    else input = localInput(input);
     const run = () => work(options.input as V);
     return this.#runner.step(name, { name, input, undo: undoOf(options.undo, {}) }, async (step) => {
       return decode(whole(await this.#runner.local(step, run)), "result", this.store) as Received<Awaited<R>>;
@@ -321,8 +322,8 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
   }
 
   /** Waits, also for weeks, and needs no slot meanwhile. `quorla job answer JOB now` ends it earlier. */
-  sleep(time: Duration): Promise<void> {
-    return this.#timer("sleep", time);
+  sleep(time: Duration, options: TimerOptions = {}): Promise<void> {
+    return this.#timer("sleep", time, options);
   }
 
   /**
@@ -331,22 +332,22 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
    */
   race<R extends Racer[]>(...racers: R): Promise<{ [I in keyof R]: [index: Index<I>, result: Raced<R[I]>] }[number]> {
     this.#beginRace("job.race", racers);
-    return handled(race(this.#runner, racers)) as Promise<never>;
+    return race(this.#runner, racers) as Promise<never>;
   }
 
   /**
    * Returns the result of a step, or of a function with steps. If that takes longer than `time`, it cancels the open
-   * steps and throws `TimeoutError`. Unlike `setTimeout`, it also fires while the job waits without a slot.
+   * steps and throws `TimeoutError`. The job needs no slot meanwhile.
    */
-  timeout<T>(time: Duration, work: Racer<T>): Promise<T> {
+  timeout<T>(time: Duration, work: Racer<T>, options: TimerOptions = {}): Promise<T> {
     this.#beginRace("job.timeout", [work]);
-    const raced = race(this.#runner, [this.#timer("timeout", time), work]);
+    const raced = race(this.#runner, [this.#timer("timeout", time, options), work]);
     const result = raced.then(([index, value]) => {
       if (index === 0)
         throw new TimeoutError(`the time of job.timeout is over: ${time}${typeof time === "number" ? " ms" : ""}`);
       return value as T;
     });
-    return handled(madeOf(result, raced));
+    return given(result, raced);
   }
 
   /** Ends the function, and continues it as a new job with this input and no steps: `return job.continueAs(next)`. */
@@ -376,22 +377,9 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     return this.#runner.isLastAttempt();
   }
 
-  /** Publishes an event. If the function begins again and repeats it, readers get it once. */
-  publish(
-    event: string,
-    value?: unknown,
-    { key, partial }: { key?: EventKey; partial?: boolean } = {},
-  ): Promise<EventPublished> {
-    const mark = digest([event, encode(value, "value"), ...(key === undefined ? [] : [keyText(key)])]);
-    const count = this.#published.get(mark) ?? 0;
-    this.#published.set(mark, count + 1);
-    const options = { key, partial, fromJob: this.id, idempotencyKey: `${this.id}-${mark}-${count}` };
-    return this.store.during(async () => {
-      // A job that can't have steps does not begin again after them either.
-      await this.#runner.defaults.settle()?.catch(() => {});
-      await this.#runner.order.journal.commit();
-      return this.#runner.client.publish(event, value, options);
-    });
+  /** Publishes an event. It is a step, so readers get it once, also if the function begins again or is retried. */
+  publish(event: string, value?: unknown, options: PublishOptions = {}): Promise<EventPublished> {
+    return this.#publications.publish(event, value, options);
   }
 
   /** Adds to the job's output. Awaiting it keeps a fast writer from getting more than 1 MiB ahead. */
@@ -421,11 +409,13 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     this.#runner.order.isOn = true;
   }
 
-  #timer(name: "sleep" | "timeout", time: Duration): Promise<void> {
-    const within_ms = toMs(typeof time === "number" ? Math.max(time, 0) : time);
-    const question = { answers: ["now"], otherwise: "now", answered_by: [], within_ms };
-    return this.#runner.step(name, { job: { name, command: [name] }, question }, async (step) => {
-      step.isDeadline = name === "timeout";
+  #timer(kind: "sleep" | "timeout", time: Duration, { name: own, ...unknown }: TimerOptions): Promise<void> {
+    for (const option in unknown) throw new TypeError(`job.${kind} has no option ${option}`);
+    const name = own === undefined ? kind : `${kind} ${own}`;
+    checkName(name);
+    const question = timerQuestion(toMs(typeof time === "number" ? Math.max(time, 0) : time));
+    return this.#runner.step(name, { job: { name, command: [kind] }, question }, async (step) => {
+      step.isDeadline = kind === "timeout";
       whole(await this.#runner.finish(step));
     });
   }
@@ -481,26 +471,9 @@ function undoOf(undo: Undo<never, never> | undefined, step: NewJob): NewJob | un
   return { function: { name: remoteOf(undo as Called).name } };
 }
 
-/**
- * A `fetch` for language models. Its request is open until the whole answer has arrived, whether or not the caller
- * reads it. Like other steps, it keeps its function running while the other branches wait.
- */
-function modelFetch(runner: Runner): typeof fetch {
-  return (input, options) =>
-    new Promise((resolve, reject) => {
-      const request = async () => {
-        // The request settles even after a cancel, so the function keeps its grace period.
-        runner.working++;
-        try {
-          await runner.order.journal.commit();
-          const response = await fetch(input, options);
-          const [passed, watched] = response.body?.tee() ?? [];
-          resolve(new Response(passed, response));
-          await watched?.pipeTo(new WritableStream());
-        } finally {
-          runner.working--;
-        }
-      };
-      runner.waiting.during(request).catch(reject);
-    });
+function checkName(name: string): void {
+  if (isName(name)) return;
+  throw new TypeError(
+    `"${name}" is no name of a step: use letters, digits, spaces and . _ - / :, in ${NAME_BYTES_MAX} bytes`,
+  );
 }

@@ -3,7 +3,7 @@
 //     +STEP       the function has requested the step
 //     !STEP:MS    the same, this long after the last end that it saw, so for a reason other than an end
 //     =STEP:JOB   it has seen the end of the step, which this job did
-//     -STEP       it has stopped waiting for the step
+//     -STEP:MS    it has stopped waiting for the step; with a time, because a signal has aborted it that much later
 //     ~STEP.N:MS  a timer of its own has fired: the one of this length, and the Nth that it set after the step's end
 //     #MARK:COUNT a step with this fingerprint has this count, even if its request has not arrived
 //     xSTEP       the step has lost a race, and is cancelled
@@ -52,6 +52,8 @@ export class Journal {
   #isSigned = false;
   /** Words, each with the job that is cancelled together with it. */
   #unsent: { word: string; loser?: string }[] = [];
+  /** The jobs of the failed steps that the function has acted on (R149). */
+  #unkept: string[] = [];
   #sent = 0;
   #length = 0;
   /** The length after the last entry that an effect must not overtake. */
@@ -100,10 +102,14 @@ export class Journal {
     if (isChoice) this.#chosen = this.#length;
   }
 
-  /** Returns when the cluster has all choices so far. */
+  keep(failed: string): void {
+    this.#unkept.push(failed);
+  }
+
+  /** Returns when the cluster has all choices and kept failures so far. */
   async commit(): Promise<void> {
     const chosen = this.#chosen;
-    const isDue = () => this.#sent < chosen;
+    const isDue = () => this.#sent < chosen || this.#unkept.length > 0;
     while (isDue()) await this.#sending.run(async () => isDue() && this.#send());
   }
 
@@ -116,7 +122,9 @@ export class Journal {
       text += word;
       count++;
     }
-    await this.post({ offset: this.#sent, text, cancel });
+    const keep = this.#unkept.slice(0, LOSERS_MAX);
+    await this.post({ offset: this.#sent, text, cancel, ...(keep.length > 0 && { keep }) });
+    this.#unkept.splice(0, keep.length);
     this.#sent += text.length;
     this.#unsent.splice(0, count);
   }

@@ -4,11 +4,12 @@
 // open, the journal notes each end, each wait that the function gives up, and each of its own timers that fires. A later
 // attempt gets them in that order, and only then the ends that are new. A function with one step at a time notes nothing.
 
-import { Refused } from "../errors.js";
 import { Changes, within } from "../time.js";
+import { Alarms } from "./alarms.js";
 import { type Entry, type Journal, jobKey, stepKey } from "./journal.js";
 import { markOf, type StepPosition } from "./replay.js";
 import { asLibrary } from "./scope.js";
+import type { Post } from "./step.js";
 import { type Timer, Timers } from "./timers.js";
 import type { Waiting } from "./waiting.js";
 
@@ -31,6 +32,17 @@ export interface Wait {
   turn?: () => void;
   /** Set while its request is held back, because the function gave it up before. */
   held?: () => void;
+  receipt?: Receipt;
+}
+
+/** What is known of the event of a step that waits for one. */
+export interface Receipt {
+  /** The number of its event, once it has one. */
+  number?: number;
+  /** It has got no event up to this number. */
+  noneUpTo: number;
+  /** Asks the cluster, which lets the step look for its event. */
+  look(): Promise<void>;
 }
 
 /** `waits` for the answer to a request; `doubts` whether the function will do what it did before. */
@@ -38,6 +50,7 @@ type Next = "acted" | "waits" | "doubts" | "idle";
 
 export class Order {
   readonly timers = new Timers((timer) => this.#timerIsDue(timer));
+  readonly alarms: Alarms;
   /** False for jobs that began before the cluster kept an order. */
   isOn = true;
   #open = new Map<string, Wait>();
@@ -48,7 +61,8 @@ export class Order {
   #isSorted = true;
   #arrived = new Set<Wait>();
   #deferred: Timer[] = [];
-  #new: (() => void)[] = [];
+  /** New steps are held back until the recorded ones have ended again. */
+  #new = new Map<Wait, () => void>();
   #cursor = 0;
   #doubtedMs = 0;
   #patienceMs = PATIENCE_MS;
@@ -66,7 +80,15 @@ export class Order {
   constructor(
     readonly journal: Journal,
     private waiting: Waiting,
-  ) {}
+    post: Post,
+  ) {
+    this.alarms = new Alarms(this.timers, post);
+  }
+
+  /** Whether the function has acted on one outcome of a race or timeout, and has now taken the other. */
+  get hasStrayed(): boolean {
+    return this.#missed.some((entry) => entry.kind === "=" || !this.#isMet(entry));
+  }
 
   /** A step is late if something other than the end of a step has led to it. */
   begin(step: StepPosition, isLate: boolean): Wait | undefined {
@@ -104,10 +126,8 @@ export class Order {
     }
     if (!record && (this.#expected.size || this.#hasEntries())) {
       this.#wake();
-      await new Promise<void>((resolve) => this.#new.push(resolve));
+      await new Promise<void>((resolve) => this.#new.set(wait, resolve));
     }
-    if (!record) this.check();
-    if (!record?.fingerprint) await this.journal.commit();
   }
 
   /** Notes that a step has no end yet, although it had one: it runs again. */
@@ -121,8 +141,9 @@ export class Order {
   passes(wait?: Wait): boolean {
     if (!wait || !this.#open.has(wait.key)) return true;
     const isAlone = this.#open.size === 1 && this.#unnamed.has(wait) && !this.#isRunning && !this.#pauses;
-    if (isAlone) this.#turnedTo(wait);
-    return isAlone;
+    if (!isAlone || this.alarms.isSet) return false;
+    this.#turnedTo(wait);
+    return true;
   }
 
   turnOf(wait: Wait, job?: string): Promise<void> {
@@ -135,13 +156,25 @@ export class Order {
     });
   }
 
-  giveUp(wait?: Wait): void {
+  /** `afterMs` is set if a signal has aborted it, which may have a timer that only time can fire. */
+  giveUp(wait?: Wait, afterMs?: number): void {
     if (!wait || !this.#open.has(wait.key)) return;
     this.#givenUp.add(wait.key);
     const end = this.journal.ends.get(wait.key);
     if (end?.isOwn && !this.#hasRerun) this.#missed.push(end);
-    else if (this.journal.giveUps.get(wait.key)?.isPassed ?? true) this.#note(`-${wait.key}`);
+    else if (this.journal.giveUps.get(wait.key)?.isPassed ?? true)
+      this.#note(afterMs === undefined ? `-${wait.key}` : `-${wait.key}:${afterMs}`);
     this.#close(wait);
+  }
+
+  /** Closes a wait that has had no end, and that the function will begin again. */
+  forget(wait?: Wait): void {
+    if (wait) this.#close(wait);
+  }
+
+  /** Fires a timer whose alarm has ended. */
+  ring(timer: Timer): void {
+    this.#timerIsDue(timer);
   }
 
   /** Nothing else happens to the function meanwhile, so it does not matter that a replay skips this work. */
@@ -161,15 +194,6 @@ export class Order {
     while (step.count === undefined) await this.waiting.changes.next();
     this.#unnumbered--;
     if (this.#deferred.length) this.#wake();
-  }
-
-  /** Throws if the function has taken another branch than before. */
-  check(): void {
-    if (!this.#missed.some((entry) => entry.kind === "=" || !this.#isMet(entry))) return;
-    const message = "the function has acted on one outcome of a race or timeout, and has now taken the other";
-    const hint =
-      "Use job.race or job.timeout, or record the choice with job.step. If the code has changed on purpose, `quorla job retry` lets it take the new branch.";
-    throw new Refused(message, "step_differs", { hint });
   }
 
   #close(wait: Wait): void {
@@ -211,7 +235,7 @@ export class Order {
     const word = `=${wait.key}:${jobKey(wait.job)}`;
     const end = this.journal.ends.get(wait.key);
     if (end) end.isDone = true;
-    else if (this.#open.size > 1 && !wasAlone) this.#note(word);
+    else if ((this.#open.size > 1 && !wasAlone) || (wait.endedMs === undefined && this.alarms.isSet)) this.#note(word);
     else if (!this.#unnamed.has(wait)) this.journal.add(word);
     this.#turnedTo(wait);
     wait.turn();
@@ -238,7 +262,7 @@ export class Order {
       this.#note(`~${timer.name}:${timer.delayMs}`);
     this.#hasLostTimer ||= how === "again";
     this.#timerMs = Math.max(this.#timerMs, timer.delayMs);
-    this.timers.fire(timer, how === "early");
+    this.timers.fire(timer);
     return "acted";
   }
 
@@ -318,7 +342,8 @@ export class Order {
       if (wait.turn || this.#expected.has(wait)) return this.#hand(wait, this.#expected.has(wait));
     const isExcused = this.#hasRerun || entry.mayBeVoid;
     const patienceMs = Math.min(this.#patienceMs, isExcused ? PATIENCE_AFTER_RERUN_MS : PATIENCE_MS);
-    const isHopeless = this.#doubtedMs >= patienceMs + (entry.kind === "!" ? 2 * Number(entry.value) : 0);
+    const isTimed = entry.kind === "!" || (entry.kind === "-" && this.#open.has(entry.step));
+    const isHopeless = this.#doubtedMs >= patienceMs + (isTimed ? 2 * Number(entry.value) : 0);
     this.#deferred = this.#deferred.filter((timer) => this.timers.isPending(timer));
     const [timer] = this.#deferred;
     if (timer && (isHopeless || "-!".includes(entry.kind))) return this.#fire(timer, "again");
@@ -336,11 +361,39 @@ export class Order {
     if (!this.#isSorted)
       this.#expected = new Set([...this.#expected].sort((a, b) => (a.endedMs ?? 0) - (b.endedMs ?? 0)));
     this.#isSorted = true;
-    for (const wait of this.#expected) return this.#hand(wait);
-    for (const admit of this.#new.splice(0)) admit();
+    const [expected] = this.#expected;
+    const rung = this.alarms.rungBefore(expected ? (expected.endedMs ?? 0) : Infinity);
+    if (rung && this.#open.size && !this.#unnumbered) return this.#fire(rung, "new");
+    if (expected) return this.#handEarliest(expected);
+    for (const wait of this.#new.keys()) this.#release(wait);
     this.#deferred = this.#deferred.filter((timer) => this.timers.isPending(timer));
     if (this.#deferred[0] && !this.#unnumbered) return this.#fire(this.#deferred[0], "new");
-    for (const wait of this.#arrived) return this.#hand(wait);
+    for (const wait of this.#arrived) return this.#handEarliest(wait);
     return "idle";
+  }
+
+  #release(wait: Wait): void {
+    this.#new.get(wait)?.();
+    this.#new.delete(wait);
+  }
+
+  /** R151: of the open waits for events, the one with the earliest event ends first. */
+  #handEarliest(wait: Wait): Next {
+    const number = wait.receipt?.number;
+    if (!wait.turn || number === undefined) return this.#hand(wait);
+    const rivals = [...this.#open.values()].filter(({ receipt, held }) => receipt && !held);
+    const receipts = rivals.flatMap(({ receipt }) => receipt ?? []);
+    const unsure = receipts.filter((receipt) => receipt.number === undefined && receipt.noneUpTo < number);
+    if (unsure.length) {
+      const known = Math.max(...receipts.map((receipt) => receipt.number ?? 0));
+      for (const receipt of unsure) receipt.noneUpTo = known;
+      // The step's own request gets the same error.
+      void this.paused(async () => void (await Promise.allSettled(unsure.map((receipt) => receipt.look()))));
+      return "waits";
+    }
+    const numberOf = ({ receipt }: Wait) => receipt?.number ?? Infinity;
+    const first = rivals.reduce((one, other) => (numberOf(other) < numberOf(one) ? other : one), wait);
+    this.#release(first);
+    return this.#hand(first);
   }
 }

@@ -1,7 +1,9 @@
 // `job.race` and `job.timeout`. `Order` makes their outcome the same in every attempt; here the losers are found.
 
-import type { Runner, Step } from "./runner.js";
+import type { Runner } from "./runner.js";
 import { scope } from "./scope.js";
+import type { Step } from "./step.js";
+import { awaitQuorlaTask, currentTask, type Fork, handled } from "./tasks.js";
 
 /** The promise of a step, or a function that requests steps. Its signal aborts when it has lost. */
 export type Racer<T = unknown> = Promise<T> | ((signal: AbortSignal) => T | Promise<T>);
@@ -14,6 +16,8 @@ export class Branch {
   readonly abort = new AbortController();
   /** It, and the branches around it. */
   readonly all: Branch[] = [this, ...(scope.getStore()?.branch?.all ?? [])];
+
+  constructor(readonly forks: Fork[]) {}
 }
 
 const parts = new WeakMap<object, (Step | Branch)[]>();
@@ -27,6 +31,15 @@ export function madeOf<T>(promise: Promise<T>, ...own: (Step | Branch | Promise<
   return promise;
 }
 
+/** What the function gets for a promise that is made of steps. */
+export function given<T>(promise: Promise<T>, ...own: (Step | Promise<unknown>)[]): Promise<T> {
+  return madeOf(handled(promise), ...own);
+}
+
+export function hasLost(branches: readonly Branch[]): boolean {
+  return branches.some(({ abort }) => abort.signal.aborted);
+}
+
 export function checkRacers(method: string, racers: Racer[]): void {
   if (racers.length && racers.every((racer) => typeof racer === "function" || parts.has(racer))) return;
   throw new TypeError(
@@ -36,11 +49,12 @@ export function checkRacers(method: string, racers: Racer[]): void {
 
 /** The index and the result of the racer that ends first. */
 export function race(runner: Runner, racers: Racer[]): Promise<[number, unknown]> {
-  const started = racers.map((racer) => {
+  const { forks } = currentTask();
+  const started = racers.map((racer, index) => {
     if (typeof racer !== "function") return racer;
-    const branch = new Branch();
+    const branch = new Branch([...forks, { site: racers, index }]);
     return madeOf(
-      scope.run({ ...scope.getStore(), branch }, async () => racer(branch.abort.signal)),
+      scope.run({ ...scope.getStore(), branch }, () => awaitQuorlaTask(() => racer(branch.abort.signal))),
       branch,
     );
   });
@@ -53,5 +67,5 @@ export function race(runner: Runner, racers: Racer[]): Promise<[number, unknown]
     await runner.cancel(steps);
     return [index, await started[index]];
   };
-  return madeOf(decide(), ...started);
+  return given(decide(), ...started);
 }

@@ -1,7 +1,7 @@
 // The waits for events that a function has begun, and that have not returned (R102).
 
 import { log } from "../errors.js";
-import type { Step } from "./runner.js";
+import type { Step } from "./step.js";
 
 /** Those of one attempt. Other steps are ignored. */
 export class Receivers {

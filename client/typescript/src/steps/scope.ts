@@ -12,6 +12,10 @@ const LEVELS = ["debug", "log", "info", "warn", "error"] as const;
 export const scope = new AsyncLocalStorage<{
   printed?: Printed;
   step?: string;
+  /** Stands for the name and the count of that step. */
+  enclosing?: string;
+  /** If that step runs afresh: the job that it replaces. */
+  voided?: string;
   traceparent?: string;
   timers?: Timers;
   /** Whether this code runs for the function, but is not its own. */

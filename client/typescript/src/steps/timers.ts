@@ -20,9 +20,13 @@ interface NodeTimer {
 /** A timer that has not fired. */
 export interface Timer {
   delayMs: number;
+  /** On the clock of `performance`. */
+  dueMs: number;
   /** The end that the function had seen last when it set the timer, and how many others it had set since. */
   name: string;
   handle: NodeTimer;
+  /** Whether its time has really passed. */
+  isDue?: boolean;
   run(): void;
 }
 
@@ -66,10 +70,18 @@ export class Timers {
         within.crash?.(error);
       }
     };
-    const timer = { delayMs: Math.round(handle._idleTimeout), name: `${this.after}.${this.#count++}`, handle, run };
+    const delayMs = Math.round(handle._idleTimeout);
+    const timer: Timer = {
+      delayMs,
+      dueMs: performance.now() + delayMs,
+      name: `${this.after}.${this.#count++}`,
+      handle,
+      run,
+    };
     handle._onTimeout = () => {
       // A timer that is refreshed fires again, as usual.
       if (handle._onTimeout) handle._onTimeout = callback;
+      timer.isDue = true;
       if (handle.hasRef()) return this.due(timer);
       this.#set.delete(timer);
       run();
@@ -88,10 +100,10 @@ export class Timers {
   }
 
   /** Runs its callback. */
-  fire(timer: Timer, isEarly = false): void {
+  fire(timer: Timer): void {
     if (!this.isPending(timer)) return;
     this.#set.delete(timer);
-    if (isEarly) clearTimeout(timer.handle as unknown as NodeJS.Timeout);
+    if (!timer.isDue) clearTimeout(timer.handle as unknown as NodeJS.Timeout);
     timer.run();
   }
 }

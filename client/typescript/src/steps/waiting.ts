@@ -5,7 +5,7 @@ import { Changes, never } from "../time.js";
 import { asLibrary } from "./scope.js";
 
 /** Steps that a job waits for at a time. */
-const AWAITED_MAX = 256;
+export const AWAITED_MAX = 256;
 /** After this time, a step that must wait is watched from here, because others keep the function running. */
 const WATCH_AFTER_MS = 250;
 

@@ -52,7 +52,7 @@ export class Cluster extends AnyCluster {
     super(new Client(outside), { settle: () => node.settle(), until: (holds, whyNot) => until(node, holds, whyNot) });
     this.events = events;
     this.#node = node;
-    node.attempts.models.jobs = node.jobs;
+    node.attempts.models.node = node;
   }
 
   /** The time that has passed on the cluster's clock. */

@@ -32,6 +32,7 @@ export class KeptEvents {
     );
     if (place < 0) return undefined;
     step.eventNumber = place + 1;
+    step.receipt = { at_ms: this.#events[place]?.at ?? now, number: step.eventNumber };
     job.received.add(step.eventNumber);
     return this.#events[place]?.value;
   }

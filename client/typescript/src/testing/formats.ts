@@ -23,8 +23,6 @@ export interface Format {
   /** From the request, and from what the script says. */
   answer(body: ModelRequest, said: unknown): object;
   events?(body: ModelRequest, answer: object): object[];
-  /** Fields that don't make a request another one. */
-  incidental?: string[];
   /** Fields that are refused, because they need state at the provider. */
   state?: string[];
 }
@@ -38,18 +36,12 @@ export const FORMATS = new Map<string, Format>([
     {
       answer: response,
       events: responseEvents,
-      incidental: ["prompt_cache_key", "metadata", "client_metadata"],
       state: ["previous_response_id", "conversation", "prompt", "background"],
     },
   ],
-  ["messages", { answer: message, events: messageEvents, incidental: ["metadata"], state: ["container", "thread"] }],
+  ["messages", { answer: message, events: messageEvents, state: ["container", "thread"] }],
   [COUNT_TOKENS, { answer: (body) => ({ input_tokens: inputTokens(body) }), state: ["container", "thread"] }],
 ]);
-
-/** What makes a request the same as another. */
-export function identity({ incidental = [] }: Format, body: object): object {
-  return Object.fromEntries(Object.entries(body).filter(([name]) => !incidental.includes(name)));
-}
 
 /** The server-sent events of an answer. A real cluster has recorded them in it. */
 export function stream(format: Format, body: ModelRequest, answer: object): string {

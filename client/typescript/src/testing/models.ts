@@ -5,10 +5,14 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import type { OpenAiSettings } from "../link.js";
+import { sha256 } from "../node/project.js";
+import { modelIdentity } from "../steps/turns.js";
 import { randomHex } from "../wire.js";
 import type { Fake } from "./fakes.js";
-import { COUNT_TOKENS, FORMATS, type Format, identity, type ModelRequest, stream } from "./formats.js";
-import type { JobRecord } from "./record.js";
+import { COUNT_TOKENS, FORMATS, type Format, type ModelRequest, stream } from "./formats.js";
+import type { Node } from "./node.js";
+import { JobRecord } from "./record.js";
+import { isKept } from "./stops.js";
 
 export { type ModelRequest, ToolCall } from "./formats.js";
 
@@ -25,11 +29,11 @@ export class ModelError extends Error {
   }
 }
 
-/** A request that is a step of a job. */
-interface RecordedRequest {
-  answer: Promise<object>;
-  /** The job's failed attempts when the request failed. After a further one, the request is made again. */
-  failedAttempts?: number;
+/** What the library says of a request in its header `Quorla-Step`. */
+interface ModelStep {
+  scope?: string;
+  fingerprint?: string;
+  is_turn?: boolean;
 }
 
 /** All clusters of the process share it. */
@@ -41,11 +45,10 @@ export class Models {
   /** Set once there is a model. Functions start only after it, because `job.openai` can't wait for a port. */
   listening?: Promise<unknown>;
   /** The cluster sets it. */
-  jobs: ReadonlyMap<string, JobRecord> = new Map();
+  node?: Node;
   #fakes = new Map<string, Fake>();
   #key = randomHex(16);
   #counts = new Map<string, number>();
-  #recorded = new Map<string, RecordedRequest>();
 
   add(name: string, fake: Fake): void {
     this.#fakes.set(name, fake);
@@ -80,7 +83,13 @@ export class Models {
       const state = format.state?.find((name) => body[name]);
       if (state)
         throw new ModelError(400, `\`${state}\` needs state at the provider, which is refused`, "state_at_provider");
-      const answer = await models.#answer(job, fence, route, format, body);
+      const said: ModelStep = JSON.parse(String(request.headers["quorla-step"] ?? "{}"));
+      const requester = models.node?.jobs.get(job ?? "");
+      if (requester && requester.fence !== Number(fence))
+        throw new ModelError(409, "the attempt is over", "attempt_is_over");
+      const step = requester && models.#step(requester, { route, format, body }, said);
+      if (step) response.setHeader("x-request-id", step.id);
+      const answer = await (step?.answer ?? models.#ask(route, format, body));
       if (body.stream && format.events) send(200, "text/event-stream", stream(format, body, answer));
       else send(200, "application/json", JSON.stringify(answer));
     } catch (thrown) {
@@ -99,25 +108,35 @@ export class Models {
     return { object: "list", data };
   }
 
-  async #answer(
-    job: string | undefined,
-    fence: string | undefined,
-    route: string,
-    format: Format,
-    body: ModelRequest,
-  ): Promise<object> {
-    if (!job) return this.#ask(route, format, body);
-    const request = `${job} ${route} ${JSON.stringify(identity(format, body))}`;
-    const count = (this.#counts.get(`${fence} ${request}`) ?? 0) + 1;
-    this.#counts.set(`${fence} ${request}`, count);
-    const { failedAttempts = 0, recording } = this.jobs.get(job) ?? {};
-    const known = this.#recorded.get(`${count} ${request}`);
-    if (known && (known.failedAttempts ?? failedAttempts) === failedAttempts) return known.answer;
-    const answer = async () => recording?.model(body, (it) => identity(format, it)) ?? this.#ask(route, format, body);
-    const step: RecordedRequest = { answer: answer() };
-    step.answer.catch(() => Object.assign(step, { failedAttempts }));
-    this.#recorded.set(`${count} ${request}`, step);
-    return step.answer;
+  /** Finds or starts the step of a job's request (R150). */
+  #step(job: JobRecord, asked: { route: string; format: Format; body: ModelRequest }, said: ModelStep): JobRecord {
+    const { route, format, body } = asked;
+    const { slots, fence, failedAttempts, recording } = job;
+    const compared = (it: object) => modelIdentity(route, it, said.is_turn);
+    const name = `model/${body.model}/${sha256(JSON.stringify([route, compared(body), said.scope ?? ""])).slice(0, 16)}`;
+    const count = this.#counts.get(`${fence} ${name}`) ?? 0;
+    this.#counts.set(`${fence} ${name}`, count + 1);
+    const identity = { body: JSON.stringify(modelIdentity(route, body)) };
+    const known = slots.find((slot) => slot.count === count && slot.job.name === name);
+    const isEarlier = known?.job.parent !== job || known.failedAttempts !== failedAttempts;
+    if (known && !known.isVoid && !(isEarlier && known.job.outcome === "failed" && !isKept(known, job))) {
+      known.fence = fence;
+      if (known.identity.body !== identity.body) job.shown.has_reused_turns = true;
+      return known.job;
+    }
+    const step = new JobRecord({ name }, this.node?.now ?? 0, job);
+    const answer = async () => recording?.model(body, compared) ?? this.#ask(route, format, body);
+    step.stepsAtFailure = known?.job.stepsAtFailure;
+    step.answer = answer();
+    step.answer.then(
+      () => this.node?.endRequest(step, true),
+      () => this.node?.endRequest(step, false),
+    );
+    const { fingerprint } = said;
+    const orderLength = job.order.length;
+    const slot = { job: step, count, identity, fingerprint, fence, failedAttempts, orderLength, isKept: known?.isKept };
+    slots[known ? slots.indexOf(known) : slots.length] = slot;
+    return step;
   }
 
   async #ask(route: string, format: Format, body: ModelRequest): Promise<object> {

@@ -17,6 +17,7 @@ import { KeptEvents } from "./events.js";
 import { CODES, JobRecord } from "./record.js";
 import { cacheKey, completed, noteStepInputs, replacedBy, uniqueKey } from "./requests.js";
 import { Sets } from "./sets.js";
+import { keptFailures } from "./stops.js";
 
 const RUNNING_MAX = 64;
 const FAILED_UNDOS_NAMED_MAX = 8;
@@ -35,6 +36,7 @@ export class Node {
   #events = new KeptEvents();
   #link: Link;
   #fence = 0;
+  #ends = 0;
   #running = 0;
   #continuations = 0;
   #cached = new Map<string | undefined, { first: JobRecord; at: number }>();
@@ -48,6 +50,20 @@ export class Node {
     connect: (node: Node) => Link,
   ) {
     this.#link = connect(this);
+  }
+
+  get nextFence(): number {
+    return this.#fence + 1;
+  }
+
+  /** Ends a request to a model. */
+  endRequest(step: JobRecord, hasSucceeded: boolean): void {
+    step.outcome = hasSucceeded ? "succeeded" : "failed";
+    step.end = { outcome: { done: "" } };
+    step.endedFence = 0;
+    step.endNumber = ++this.#ends;
+    if (!hasSucceeded) step.stepsAtFailure ??= step.parent?.slots.length;
+    else for (const slot of step.parent?.slots.slice(step.stepsAtFailure ?? Infinity) ?? []) slot.isReopened = true;
   }
 
   /** A job that is not accepted yet. */
@@ -301,6 +317,7 @@ export class Node {
     job.isInterrupted &&= !job.slots.length;
     job.lateEnd = undefined;
     job.awaitsBudget = false;
+    job.unused.clear();
     if (!job.awaited.length) job.writes = [];
     const attempt = this.attempts.of(job, this.#link, this.states.get(stateKey(job.function, job.request.key)));
     job.awaited = [];
@@ -354,7 +371,7 @@ export class Node {
 
   /** R61: stops the other steps, then runs the clean-up steps one at a time, the last one first. */
   #close(job: JobRecord): void {
-    const live = job.slots.map((slot) => slot.job).filter((step) => !step.hasEnded);
+    const live = job.slots.map((slot) => slot.job).filter((step) => !step.hasEnded && !step.answer);
     for (const step of live) {
       if (job.stops > 1 && step.stops <= 1)
         this.callOff(step, "cancelled", "the job that requested it was cancelled a second time");
@@ -375,7 +392,7 @@ export class Node {
 
   #end(job: JobRecord): void {
     job.endedFence = this.#fence;
-    job.endNumber = this.jobs.size - this.live.size;
+    job.endNumber = ++this.#ends;
     this.live.delete(job);
     this.#changed();
     noteUndo(job);
@@ -385,10 +402,12 @@ export class Node {
     }
     if (!job.hasSucceeded) {
       job.stepsAtFailure ??= job.parent?.slots.length;
+      job.shown.kept_failures = keptFailures(job);
       return;
     }
     // R63: these steps may have been a fallback.
-    for (const slot of job.parent?.slots.slice(job.stepsAtFailure ?? Infinity) ?? []) slot.mayDiffer = true;
+    for (const slot of job.parent?.slots.slice(job.stepsAtFailure ?? Infinity) ?? [])
+      slot.mayDiffer = slot.isReopened = true;
     if (job.end?.continues) {
       this.#continuations++;
       const request = { ...job.request, stdin: job.done, large_input: undefined, not_before_ms: undefined };

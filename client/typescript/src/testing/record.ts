@@ -26,6 +26,12 @@ export interface Slot {
   orderLength?: number;
   /** Whether a retry from a step repeats it. */
   isVoid?: boolean;
+  /** Whether the function has acted on its failure (R149). */
+  isKept?: boolean;
+  /** Whether it may have followed from a failure that has since been repaired. */
+  isReopened?: boolean;
+  /** The latest retry of its undo (R153). */
+  undoRetry?: JobRecord;
 }
 
 /** The steps of the last run of a program that starts from nothing. If there were others, any step may have run. */
@@ -81,6 +87,17 @@ export class JobRecord {
   received = new Set<number>();
   /** The event that this step has got. */
   eventNumber?: number;
+  receipt?: api.ReceivedEvent;
+  /** Set for a request to a model, which ends without an attempt. */
+  answer?: Promise<object>;
+  /** The job that has begun its steps: itself, or the first one that it retries or continues. */
+  firstJob = this.id;
+  /** The job that its spending has passed to. */
+  retriedAs?: JobRecord;
+  /** Kept failures run again, unless an attempt with at least this fence has requested them. */
+  rerunsBefore = 0;
+  /** The steps that its running attempt has not used. */
+  unused = new Set<number>();
   /** Whether it replaces earlier jobs, and later ones replace it until it starts. */
   isDebounced = false;
   /** Further fields of its view. */
@@ -156,7 +173,7 @@ export class JobRecord {
 
   /** This job, and all below it that have no outcome. */
   get liveSteps(): JobRecord[] {
-    return [this, ...this.slots.flatMap(({ job }) => (job.outcome ? [] : job.liveSteps))];
+    return [this, ...this.slots.flatMap(({ job }) => (job.outcome || job.answer ? [] : job.liveSteps))];
   }
 
   get hasEnded(): boolean {
@@ -247,12 +264,18 @@ export class JobRecord {
         ...question,
         answer: this.done && toText(this.done),
         details: request.stdin,
+        received: this.receipt,
       },
       saved: this.end?.saved,
       failure,
       ...this.shown,
     };
   }
+}
+
+/** As `quorla job info` shows a step. */
+export function label({ name, count }: { name: string; count: number }): string {
+  return count ? `${name} ${count + 1}` : name;
 }
 
 export function isCleanUp(kind?: api.StepKind): boolean {

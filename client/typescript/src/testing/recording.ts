@@ -3,6 +3,7 @@
 import { readFile } from "node:fs/promises";
 import { Refused } from "../errors.js";
 import { decode } from "../node/text.js";
+import { ALARM } from "../steps/alarms.js";
 import { DEFAULTS_STEP } from "../steps/defaults.js";
 import { doneOf, type End } from "../steps/failures.js";
 import { stepKey } from "../steps/journal.js";
@@ -10,8 +11,7 @@ import type * as api from "../types.js";
 import { parseValue, stringify, toBytes, toText } from "../wire.js";
 import { ModelError, type ModelRequest } from "./models.js";
 import type { Node } from "./node.js";
-import type { JobRecord } from "./record.js";
-import { label } from "./repeats.js";
+import { type JobRecord, label } from "./record.js";
 
 const FORMAT = 1;
 const MODEL_FUNCTION = "quorla:model";
@@ -139,7 +139,9 @@ export class Recording {
     private where: readonly string[],
     readonly runs: boolean,
   ) {
-    this.#unused = runs ? recorded.steps.filter(({ kind, name }) => kind !== "undo" && name !== DEFAULTS_STEP) : [];
+    const isRequested = ({ kind, name }: Exported) =>
+      kind !== "undo" && name !== DEFAULTS_STEP && !name.startsWith(ALARM);
+    this.#unused = runs ? recorded.steps.filter(isRequested) : [];
     this.#order = runs ? (recorded.order?.split(" ").filter(Boolean) ?? []) : [];
   }
 

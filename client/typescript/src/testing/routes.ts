@@ -107,13 +107,9 @@ export class MemoryLink implements Link {
     if (route === "POST retry" || route === "POST rerun") return retry(this.node, job, (asked ?? {}) as Changes);
     if (route === "GET steps") {
       return {
-        steps: job.slots.map(({ job: step, count }, number) => ({
-          number,
-          name: step.name,
-          count,
-          kind: step.kind,
-          job: step.view(),
-        })),
+        steps: job.slots.flatMap(({ job: step, count }, number) =>
+          step.answer ? [] : { number, name: step.name, count, kind: step.kind, job: step.view() },
+        ),
       };
     }
     if (route === "POST url") {

@@ -1,7 +1,7 @@
 // What a test sees of a job. It uses only the HTTP API, so it is the same for both kinds of cluster.
 
 import type { EventKey } from "../administration.js";
-import { type Client, hasEnded } from "../client.js";
+import { type Client, hasEnded, type RetryOptions } from "../client.js";
 import { type Failure, JobNotSucceeded } from "../errors.js";
 import { FileMethods } from "../files/methods.js";
 import { Store } from "../files/store.js";
@@ -175,11 +175,8 @@ export class Run<R = unknown> {
     await this.#pace.settle();
   }
 
-  /**
-   * Runs it again as a new job, which takes over its steps, and does not wait for the end. `fromStep` and the steps
-   * after it run again. `value` replaces the input.
-   */
-  async retry(options: { fromStep?: string; value?: unknown } = {}): Promise<Run<R>> {
+  /** Runs it again as a new job, which takes over its steps, and does not wait for the end. */
+  async retry(options: Omit<RetryOptions, "latest" | "ignoreAfter"> = {}): Promise<Run<R>> {
     const id = await this.#client.retry((await this.wait()).id, options);
     const run = new Run<R>(this.#client, this.#pace, await this.#client.info(id));
     this.#pace.follow?.(run);

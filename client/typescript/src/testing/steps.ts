@@ -1,4 +1,4 @@
-// The requests about steps, by the rules of the ledger (R33, R36, R61 to R64).
+// The requests about steps, by the rules of the ledger (R33, R36, R61 to R64, R147 to R149).
 //
 // An attempt is told to wait for every step that had not ended when it began. So a function begins again after each.
 
@@ -6,6 +6,7 @@ import { invalid, Refused } from "../errors.js";
 import { DEFAULTS_STEP } from "../steps/defaults.js";
 import type { End } from "../steps/failures.js";
 import { scope } from "../steps/scope.js";
+import { STOP } from "../steps/step.js";
 import { within } from "../time.js";
 import type * as api from "../types.js";
 import { checkTopic, giveBack } from "./events.js";
@@ -13,17 +14,16 @@ import type { Node } from "./node.js";
 import type { JobRecord, Slot } from "./record.js";
 import { recall, recallEarlierRuns } from "./repeats.js";
 import { identity } from "./requests.js";
+import { difference, isFinal, isKept, isVoid, Stops } from "./stops.js";
 
 const STEPS_MAX = 10_000;
 const STEP_DEPTH_MAX = 16;
-const SHOWN_CHARS = 80;
 
 /** The fields of all requests about steps. */
 export interface StepRequestBody extends Partial<End> {
   fence: number;
   count: number;
   fingerprint?: string;
-  keeps_failure?: boolean;
   job: api.JobRequest;
   undo?: api.JobRequest;
   when?: "end" | "failure";
@@ -35,7 +35,9 @@ export interface StepRequestBody extends Partial<End> {
   unused: number[];
   offset: number;
   text: string;
+  before?: api.NextEffect;
   cancel: string[];
+  keep?: string[];
   timeout_ms: number;
 }
 
@@ -114,10 +116,11 @@ export class Steps {
   }
 
   replay(): api.ReplayPage {
-    const steps = this.job.slots.flatMap(({ job: step, count, fingerprint, mayDiffer, undo }, number) => {
+    const steps = this.job.slots.flatMap((slot, number) => {
+      const { job: step, count, fingerprint, mayDiffer, undo } = slot;
       const output = step.output();
       const isSettled = output && !output.bytes_omitted && !step.end?.saved && !mayDiffer && !step.isCleanUp && !undo;
-      return count < 0
+      return count < 0 || step.name.startsWith(STOP)
         ? []
         : {
             number,
@@ -129,9 +132,11 @@ export class Steps {
             output: output?.bytes,
             ended_ms: step.endNumber,
             input: step.request.stdin,
+            is_void: isVoid(slot),
+            received: step.receipt,
           };
     });
-    return { steps, order: this.job.order };
+    return { steps, order: this.job.order, first_job: this.job.firstJob };
   }
 
   /** Appends to the order of the steps, and cancels the losers of races. */
@@ -143,22 +148,29 @@ export class Steps {
         this.node.stopStep(step, "it has lost a race, or the timeout around it is over");
       giveBack(step);
     }
+    for (const slot of this.job.slots) slot.isKept ||= this.asked.keep?.includes(slot.job.id);
     return { recorded: true };
   }
 
   /** The recorded steps that the attempt has not requested. */
   leftOut(): api.StepsLeftOut {
+    this.job.unused = new Set(this.asked.unused);
+    if (this.asked.before) return { left_out: [], stop: new Stops(this.node, this.job).before(this.asked.before)?.id };
     const unused = this.asked.unused.flatMap((number) => this.job.slots[number] ?? []);
     const left = new Set(unused.filter((slot) => slot.fence !== this.job.fence && !slot.job.isCleanUp));
     const names = [...left].map((slot) => slot.job.name);
     // R43: the new steps of a program that skips recorded ones are no progress.
-    const isLeftOut = this.job.slots.filter((slot) => !slot.job.isCleanUp).map((slot) => left.has(slot));
+    const isLeftOut = this.job.slots
+      .filter(({ job }) => !job.isCleanUp && !job.name.startsWith(STOP))
+      .map((slot) => left.has(slot));
     if (left.size && isLeftOut.includes(false, isLeftOut.indexOf(true))) this.job.failures = this.job.failedAttempts;
     this.job.shown.left_out_steps = names;
     return { left_out: names };
   }
 
   #told(step: JobRecord, replayed: boolean): api.StepRun {
+    // A stop is never the answer: the function must ask again.
+    if (step.name.startsWith(STOP)) return { job: step.view(), must_wait: true, replayed };
     const isSeen = step.isHeld || (step.endedFence ?? Infinity) < this.job.fence;
     return { job: step.view(), output: step.output(), must_wait: !isSeen, replayed };
   }
@@ -171,17 +183,26 @@ export class Steps {
   #standing(slot: Slot, requested: JobRecord): JobRecord | undefined {
     const { job: step, undo } = slot;
     if (undo && !undo.isHeld && !undo.hasEnded) return undo;
-    if (step.isUndone || slot.isVoid) return undefined;
+    if (isVoid(slot)) return undefined;
     const parts = identity(requested);
     const hasInput = parts.input === slot.identity.input;
     if (!this.#isDueAgain(slot)) {
       const differing = Object.entries(parts).find(([part, text]) => text !== slot.identity[part]);
       if (!differing) return this.#confirm(slot);
-      if (step.isAnnounced && slot.fence !== this.job.fence) return undefined;
+      const stops = new Stops(this.node, this.job);
+      const answer = stops.answerToChange(step);
+      if (answer === "use-recorded") return this.#confirm(slot);
+      const isRepeated = slot.fence === this.job.fence;
+      if (step.isAnnounced && !isRepeated) return undefined;
       const hasKey = step.key === requested.key;
       const isRetry = step.parent !== this.job && (hasKey || !hasInput);
-      if (!slot.mayDiffer || (!isRetry && (!hasKey || (undo?.hasEnded && step.hasSucceeded))))
-        throw differs(slot, ...differing);
+      const mayDiffer = slot.mayDiffer && (isRetry || (hasKey && !(undo?.hasEnded && step.hasSucceeded)));
+      if (isRepeated || (answer !== "continue" && (!mayDiffer || isFinal(slot, requested)))) {
+        const how = difference(slot, ...differing);
+        if (isRepeated || this.job.recording)
+          throw new Refused(`the step ${step.name} differs: ${how}`, "step_differs");
+        return stops.forChange(slot, how);
+      }
       if (!step.hasEnded && !step.isHeld) {
         if (!step.hasUsedItsOnlyRun && !step.outcome)
           this.node.stopStep(step, "its job has requested it with another input", true);
@@ -195,17 +216,16 @@ export class Steps {
 
   #confirm(slot: Slot): JobRecord {
     slot.fence = this.job.fence;
-    slot.mayDiffer = false;
+    slot.mayDiffer = slot.isReopened = false;
     if (this.asked.undo && !slot.undo?.isHeld)
       this.#arm(slot, this.node.draft(this.asked.undo, this.job, "undo"), slot.undo);
     return slot.job;
   }
 
   /** Whether it has failed or cleaned up, and its requester has failed since. */
-  #isDueAgain({ job: step, failedAttempts }: Slot): boolean {
-    const hasContinued = (step.stepsAtFailure ?? Infinity) < this.job.slots.length;
-    const isUsed = hasContinued && (step.outcome === "failed" || step.outcome === "deadline_exceeded");
-    const hasFailed = !step.hasSucceeded && !step.hasUsedItsOnlyRun && !(isUsed && this.asked.keeps_failure);
+  #isDueAgain(slot: Slot): boolean {
+    const { job: step, failedAttempts } = slot;
+    const hasFailed = !step.hasSucceeded && !step.hasUsedItsOnlyRun && !isKept(slot, this.job);
     const isEarlier = step.parent !== this.job || failedAttempts !== this.job.failedAttempts;
     return isEarlier && step.hasEnded && (hasFailed || step.isCleanUp);
   }
@@ -225,6 +245,7 @@ export class Steps {
     if (step.isCleanUp) step.earlier = undefined;
     if (former) giveBack(former.job);
     const slot = this.#place(step, this.asked.count, former?.job);
+    slot.isKept = former?.isKept && !former.isVoid;
     slot.orderLength = former && !former.isVoid ? former.orderLength : this.job.order.length;
     if (former?.undo?.isHeld) this.node.callOff(former.undo, "cancelled", "its step runs again");
     if (undo) this.#arm(slot, undo, former?.undo);
@@ -234,11 +255,18 @@ export class Steps {
   /** Lets a step take over from the job that it replaces, unless that one's work is void. */
   #continue(step: JobRecord, former: Slot): void {
     const { job } = former;
-    const goesOn = this.#isDueAgain(former) ? !job.hasSucceeded : job.parent !== this.job && !job.isCleanUp;
+    const isChanged = new Stops(this.node, this.job).answerToChange(job) === "continue";
+    const goesOn = this.#isDueAgain(former)
+      ? !job.hasSucceeded
+      : job.parent !== this.job && !job.isCleanUp && !isChanged;
     const isAfresh = job.isUndone || Boolean(former.isVoid) || !goesOn;
     recall(step, former, isAfresh);
     step.repeatsUnknown = Boolean(former.undo?.isHeld) && job.effect === "unknown";
+    // R62: its new result may change all steps after it.
+    if (job.isUndone) step.stepsAtFailure = this.job.slots.indexOf(former) + 1;
     if (isAfresh) return;
+    step.firstJob = job.firstJob;
+    step.rerunsBefore = this.job.rerunsBefore;
     step.slots = job.slots;
     step.order = job.order;
     step.received = job.received;
@@ -286,18 +314,4 @@ export class Steps {
     if (answers.length && otherwise != null && !answers.includes(otherwise))
       throw invalid(`\`otherwise\` of "${step.name}" is not one of its answers`);
   }
-}
-
-function differs(slot: Slot, part: string, now: string): Refused {
-  const before = slot.identity[part] ?? "";
-  let alike = 0;
-  while (before[alike] === now[alike]) alike++;
-  const start = Math.max(alike - SHOWN_CHARS / 2, 0);
-  const shown = (text: string) => text.slice(start, start + SHOWN_CHARS);
-  const hint = "The function has begun again. Get the time, random values and other changing data with job.step.";
-  return new Refused(
-    `the ${part} of the step ${slot.job.name} was ${shown(before)}, and is now ${shown(now)}`,
-    "step_differs",
-    { hint },
-  );
 }

@@ -12,13 +12,14 @@ import { type End, failed, limited } from "../steps/failures.js";
 import { type Host, Job } from "../steps/job.js";
 import { Runner } from "../steps/runner.js";
 import { Printed, scope } from "../steps/scope.js";
+import { awaitQuorlaTask } from "../steps/tasks.js";
 import { type Send, Writes } from "../steps/writes.js";
 import { timeout } from "../time.js";
 import type { Call, Progress } from "../types.js";
 import { decode, encode, InvalidValue } from "../values.js";
 import { RESULT_BYTES_MAX, toText } from "../wire.js";
 import { containCrashes } from "./crashes.js";
-import { checked, type Offer } from "./offer.js";
+import { checked, codeOf, type Offer } from "./offer.js";
 
 export const GIVEN_UP: End = { outcome: "given_up" };
 
@@ -42,7 +43,7 @@ export class Execution implements Host {
     link: Link,
     send: Send,
   ) {
-    this.#runner = new Runner(call, link, new Writes(send));
+    this.#runner = new Runner(call, link, new Writes(send), codeOf(offer, !link.fakesSteps));
   }
 
   get signal(): AbortSignal {
@@ -130,8 +131,8 @@ export class Execution implements Host {
     const job = new Job(this.#runner, this);
     const { handler, middleware = [] } = offer;
     const run = async () => {
-      const result = await handler(value, job);
-      order.check();
+      const result = await awaitQuorlaTask(() => handler(value, job));
+      await this.#runner.beforeResult();
       return result;
     };
     try {

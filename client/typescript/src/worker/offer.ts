@@ -8,6 +8,7 @@ import { projectHash, sha256 } from "../node/project.js";
 import { type Defaults, defaultFields } from "../options.js";
 import { type CodeOrClass, RetryOn } from "../retries.js";
 import type { Job } from "../steps/job.js";
+import { digest } from "../steps/replay.js";
 import type { FunctionDescription, Missed, Schedule } from "../types.js";
 import { InvalidValue, segment } from "../values.js";
 import { exceeds } from "../wire.js";
@@ -91,6 +92,11 @@ export async function schedulesOf(offers: Offers): Promise<Record<string, Schedu
     schedules.push([name, schedule]);
   }
   return schedules.length ? Object.fromEntries(schedules) : undefined;
+}
+
+/** R148: changes with the code of a function. New code may add steps. In a test, the project does not change. */
+export function codeOf({ described, handler }: Offer, withProject: boolean): string {
+  return digest([described.version, withProject && projectHash(), String(handler)]);
 }
 
 /** Adds the newest version of a function under its name. Earlier ones move to `name@version`. */

@@ -18,7 +18,7 @@ use quorla_node_http::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, de::IgnoredAny};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::{
     job_at::JobAt,

@@ -102,18 +102,18 @@ def test_an_option_of_the_call_wins_over_the_default(cluster: AnyCluster) -> Non
     assert failure(cluster.run(functions.local_failure, attempts=1)).type == "ZeroDivisionError"
 
 
-def test_the_steps_after_a_fallback_are_undone_and_run_again(cluster: AnyCluster) -> None:
+def test_a_failure_that_has_led_to_a_fallback_is_kept(cluster: AnyCluster) -> None:
     run = cluster.run(functions.fallback)
-    assert run.result == "LAST!"
-    assert effects == ["first!", "second", "SECOND", "last!", "first!", ("SECOND", "SECOND"), "FIRST", "last!"]
-    assert names(run) == ["first", "second", "use", "last"]
-    assert cluster.client.info(run.id)["left_out_steps"] == ["second"]
+    assert (run.result, effects) == ("LAST!", ["first!", "second", "SECOND", "last!", "last!"])
+    assert not cluster.client.info(run.id).get("left_out_steps")
 
 
-def test_a_step_with_another_input_is_refused(cluster: AnyCluster) -> None:
-    message = failure(cluster.run(functions.careless)).message
-    assert "step_differs" in message
-    assert effects[0] in message
+def test_a_step_with_another_input_stops_its_job(cluster: AnyCluster) -> None:
+    run = cluster.start(functions.careless)
+    assert "The step note differs from the recorded one" in run.question().name
+    assert effects[0] in run.question().name
+    run.answer("use-recorded")
+    assert (run.wait().state, effects[1:]) == ("succeeded", ["once!", "once!"])
 
 
 @pytest.mark.parametrize(
@@ -334,6 +334,7 @@ def test_an_unchecked_failure_runs_again_if_no_step_has_followed_it(cluster: Any
     assert len(set(effects)) == 2
 
 
-def test_new_steps_give_no_further_attempts_to_a_function_that_skips_recorded_ones(cluster: AnyCluster) -> None:
-    assert cluster.run(functions.wandering).state == "failed"
-    assert effects == ["ask"] * 3
+def test_a_function_that_skips_recorded_steps_stops_before_its_next_one(cluster: AnyCluster) -> None:
+    run = cluster.start(functions.wandering)
+    assert ("has passed over recorded steps: ask " in run.question().name, effects) == (True, ["ask"])
+    run.cancel()

@@ -96,8 +96,13 @@ def test_a_type_that_gains_fields_with_defaults_leaves_recorded_steps_as_they_ar
 @pytest.mark.parametrize("kind", [model, dataclass])
 @pytest.mark.parametrize("change", [{"amount": 41}, {"note": "other"}, {"tags": ["new"]}], ids=str)
 def test_a_changed_value_still_differs(client: quorla.Client, kind: Kind, change: dict[str, Any]) -> None:
-    with pytest.raises(quorla.JobNotSucceeded, match=rf"\.{next(iter(change))} was"):
-        across(client, shop(client, order_type(kind), []), shop(client, gained(kind), [], **change))
+    with working(shop(client, order_type(kind), []), client):
+        job = client.submit(quorla.call("order", ORDER))
+        eventually(lambda: "Ship" in dict(steps(client, job)) and client.info(job)["phase"] == "waiting")
+    with working(shop(client, gained(kind), [], **change), client):
+        answer(client, job, "Ship")
+        eventually(lambda: f".{next(iter(change))} was" in str(client.questions(job)))
+        client.cancel(job)
 
 
 def test_a_retry_with_a_type_that_has_gained_fields_repeats_no_step(client: quorla.Client) -> None:

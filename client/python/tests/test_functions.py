@@ -254,7 +254,9 @@ def test_steps_that_come_in_another_order_of_keys_differ(client: Client, worker:
         raise quorla.Failure("again", retry_after=0)
 
     with working(worker, client):
-        assert "step_differs" in failure_of(client, charge_all, attempts=2).failure.message
+        job = client.submit(quorla.call(charge_all, attempts=2))
+        eventually(lambda: "has stopped for a person" in (client.info(job)["reason"] or ""))
+        client.cancel(job)
 
 
 def test_threads_find_their_steps_in_any_order(client: Client, worker: Worker) -> None:
@@ -277,28 +279,6 @@ def test_threads_find_their_steps_in_any_order(client: Client, worker: Worker) -
     with working(worker, client):
         assert client.call(threaded, timeout=PATIENCE) == [6, 4, 2]
     assert runs == [1, 2, 3]
-
-
-def test_steps_that_could_be_mixed_up_get_a_warning_at_once(client: Client, worker: Worker, caplog: Log) -> None:
-    @worker.function
-    def threaded(_: None, job: Job) -> int:
-        def one(number: int) -> int:
-            return job.step("same", lambda: number)
-
-        with ThreadPoolExecutor() as pool:
-            return one(1) + sum(pool.map(one, [2, 3]))
-
-    @worker.function
-    async def hidden(_: None, job: AsyncJob) -> int:
-        async def one(number: int) -> int:
-            return await job.step("same", lambda: number)
-
-        return sum(await asyncio.gather(one(1), one(2)))
-
-    with working(worker, client):
-        assert [client.call(threaded, timeout=PATIENCE), client.call(hidden, timeout=PATIENCE)] == [6, 3]
-    assert "the step same in several threads" in caplog.text
-    assert "the step same in several tasks" in caplog.text
 
 
 def test_calls_with_one_key_keep_their_order(client: Client, worker: Worker) -> None:

@@ -1,42 +1,68 @@
-"""Generated programs with races, stopped and begun again at every request. Their effects must be those of one run."""
+"""Generated programs, run without interruption, and begun again at every request, in memory and on a real node.
+
+Their effects must be those of one run. Only a program that reads the time may stop, before any effect differs.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import json
+import itertools
 import os
 import random
-from collections import Counter
+import re
+import secrets
+import time
+from collections import Counter, defaultdict
+from collections.abc import Iterator
 from typing import Any
 
+import openai
 import pytest
+from cluster import PROGRAM
+from provider import Provider
 
 import quorla
-from quorla.errors import Refused
-from quorla.testing import Cluster
+from quorla.job_link import JobLink
+from quorla.models import TURN
+from quorla.testing import Cluster, DevCluster, Run
 from quorla.testing.routes import MemoryLink
+from quorla.testing.run import AnyCluster
 
 PROGRAMS = 500 if os.environ.get("QUORLA_TESTS_LONG") else 16
-KINDS = ("sequence", "gather", "wait", "wait_on", "as_completed", "wait_for", "wait_until", "race", "timeout")
+ORDERED = ("sequence", "gather", "gather", "nested")
+RACES = (*ORDERED, "wait", "wait_on", "as_completed", "wait_for", "wait_until", "race", "race", "timeout")
+MODELS = ("model", "stream", "turn", "model_in_step")
+STEADY = ("call", "local", "closure", "declined", "sleep", "event", "event_in_step", "receive", *MODELS)
+CHANGING = (*STEADY, "time_in_input", "time_in_name", "time_in_prompt", "time_in_event")
+FAMILIES = ((RACES, STEADY), (ORDERED, STEADY), (RACES, STEADY), (ORDERED, CHANGING))
 
 Program = dict[str, Any]
 
-worker = quorla.Worker()
+worker = quorla.Worker(slots=64)
+http = openai.DefaultAsyncHttpxClient(headers={"connection": "close"})
 effects: list[str] = []
+calls = Counter[str]()
+draws = itertools.count()
 
 
-def generate(draw: random.Random, name: str, depth: int) -> Program:
-    kind = draw.choice(KINDS if depth else ("call", "call", "local", "failing", "sleep"))
-    count = {"wait_for": 1, "wait_until": 1, "timeout": 1}.get(kind, draw.randint(2, 3)) if depth else 0
-    parts = [generate(draw, f"{name}.{at}", draw.randrange(depth)) for at in range(count)]
+def generate(draw: random.Random, name: str, depth: int, kinds: tuple[tuple[str, ...], ...]) -> Program:
+    kind = draw.choice(kinds[0] if depth else kinds[1])
+    count = 1 if kind in ("wait_for", "wait_until", "timeout", "nested") else draw.randint(2, 3)
+    parts = [generate(draw, f"{name}.{at}", draw.randrange(depth), kinds) for at in range(count if depth else 0)]
     return {"kind": kind, "name": name, "ms": draw.randrange(12), "parts": parts, "acts": draw.randrange(3)}
 
 
+def is_first(what: str) -> bool:
+    calls[what] += 1
+    return calls[what] == 1
+
+
 @worker.function
-async def work(leaf: Program, job: quorla.AsyncJob) -> None:
+async def work(leaf: Program, job: quorla.AsyncJob) -> str:
     await asyncio.sleep(leaf["ms"] / 1000)
-    if leaf["kind"] == "failing":
-        raise ValueError(leaf["name"])
+    if leaf["kind"] == "declined" and is_first(leaf["name"]):
+        raise quorla.Failure("declined")
+    return "charged"
 
 
 @worker.function
@@ -44,22 +70,60 @@ async def act(effect: str, job: quorla.AsyncJob) -> None:
     effects.append(effect)
 
 
-async def leaf(program: Program, job: quorla.AsyncJob) -> None:
-    if program["kind"] == "local":
-        await job.step(program["name"], asyncio.sleep, program["ms"] / 1000)
-    elif program["kind"] == "sleep":
-        await job.sleep(program["ms"] / 1000)
-    else:
-        await asyncio.gather(job.call(work, program), return_exceptions=True)
+async def ask_model(kind: str, job: quorla.AsyncJob) -> object:
+    """All prompts are equal, and all answers differ."""
+    headers = {TURN: ""} if kind == "turn" else {}
+    chat = openai.AsyncOpenAI(**job.openai, http_client=http, default_headers=headers).chat.completions
+    rules = f"It is {time.time()}" if kind in ("turn", "time_in_prompt") else "Be brief"
+    messages: Any = [{"role": "system", "content": rules}, {"role": "user", "content": "Draw"}]
+    if kind != "stream":
+        return (await chat.create(model="dice", messages=messages)).choices[0].message.content
+    stream = await chat.create(model="dice", messages=messages, stream=True)
+    return "".join([chunk.choices[0].delta.content or "" async for chunk in stream])
+
+
+async def publish(value: object, job: quorla.AsyncJob) -> str:
+    return f"#e{(await job.publish('told', value, key=job.context['key']))['number']}"
+
+
+async def leaf(program: Program, job: quorla.AsyncJob) -> object:
+    """What has a # is new in each run, and belongs to this leaf alone."""
+    kind, name, seconds = program["kind"], program["name"], program["ms"] / 1000
+
+    async def closure() -> object:
+        await asyncio.sleep(random.random() / 100)
+        return await job.step("draw", lambda: f"{name} #d{next(draws)}")
+
+    async def call() -> object:
+        (result,) = await asyncio.gather(job.call(work, program), return_exceptions=True)
+        return result if isinstance(result, str) else "declined"
+
+    kinds: dict[str, Any] = {
+        "call": call,
+        "declined": call,
+        "local": lambda: job.step(name, asyncio.sleep, seconds),
+        "closure": closure,
+        "sleep": lambda: job.sleep(seconds),
+        "event": lambda: publish(None, job),
+        "event_in_step": lambda: job.step(name, publish, None, job),
+        "receive": lambda: job.receive("given", key=f"{job.context['key']} {name}"),
+        "model_in_step": lambda: job.step(name, ask_model, kind, job),
+        "time_in_input": lambda: job.call(act, f"{name}={time.time()}", name=name),
+        "time_in_name": lambda: job.call(act, f"{name}={time.time()}", name=f"{name} {time.time()}"),
+        "time_in_event": lambda: publish(time.time(), job),
+    }
+    return await (kinds[kind]() if kind in kinds else ask_model(kind, job))
 
 
 async def outcome(program: Program, job: quorla.AsyncJob, trace: list[str]) -> object:  # noqa: PLR0911
     kind, seconds = program["kind"], program["ms"] / 1000
-    tasks = [] if kind in ("sequence", "race", "timeout") else program["parts"]
+    tasks = [] if kind in ("sequence", "race", "timeout", "nested") else program["parts"]
     tasks = [asyncio.ensure_future(run(part, job, trace)) for part in tasks]
     try:
         if kind == "sequence":
             return [await run(part, job, trace) for part in program["parts"]]
+        if kind == "nested":
+            return await job.call(nested, program["parts"][0])
         if kind == "gather":
             return await asyncio.gather(*tasks)
         if kind == "as_completed":
@@ -87,8 +151,7 @@ async def outcome(program: Program, job: quorla.AsyncJob, trace: list[str]) -> o
 async def run(program: Program, job: quorla.AsyncJob, trace: list[str]) -> str:
     name: str = program["name"]
     if not program["parts"]:
-        await leaf(program, job)
-        return name
+        return f"<{name} {await leaf(program, job)}>"
     effect = f"{name}={await outcome(program, job, trace)}"
     if program["acts"] == 0:
         await job.step(f"act {name}", effects.append, effect)
@@ -100,55 +163,132 @@ async def run(program: Program, job: quorla.AsyncJob, trace: list[str]) -> str:
 
 
 @worker.function
+async def nested(program: Program, job: quorla.AsyncJob) -> str:
+    return await run(
+        {"kind": "sequence", "name": f"{program['name']}n", "ms": 0, "parts": [program], "acts": 1}, job, []
+    )
+
+
+@worker.function(attempts=2, backoff="1ms")
 async def main(program: Program, job: quorla.AsyncJob) -> list[str]:
     trace: list[str] = []
     # With a timer, the function stays beside its steps as in a real cluster. Otherwise it begins again after each.
-    beat = asyncio.get_running_loop().call_later(3600, int) if program["stays"] else None
+    beat = asyncio.get_running_loop().call_later(1e9, int) if program["stays"] else None
     await run(program, job, trace)
-    await job.sleep("1d")
     if beat:
         beat.cancel()
+    if program["then"] != "ends" and is_first("end"):
+        raise quorla.Failure("again", retry=program["then"] == "fails")
+    await job.sleep("1ms")
     return trace
 
 
-def stop_at_requests(patch: pytest.MonkeyPatch, draw: random.Random, share: float) -> Counter[object]:
+def interrupt(patch: pytest.MonkeyPatch, draw: random.Random, share: float) -> Counter[object]:
     """Loses the attempt before this share of its requests reach the node, and again before their answers return."""
-    ask, stops = MemoryLink.ask, Counter[object]()
+    post, stops = JobLink.post, Counter[object]()
 
-    async def stopping(link: MemoryLink, method: str, path: str, body: str | None = None, **rest: Any) -> Any:
-        asked = json.loads(body or "{}")
-        if "fence" not in asked or path.endswith(("replay", "left-out")):
-            return await ask(link, method, path, body, **rest)
-        job = link._node.jobs[path.split("/")[3]]
-        point = (path, asked.get("fingerprint"), "outcome" in asked, asked.get("offset"))
+    async def interrupting(link: JobLink, what: str, body: dict[str, Any], *rest: Any) -> Any:
+        if what in ("steps/replay", "steps/left-out", "await"):
+            return await post(link, what, body, *rest)
+        point = (link.path, what, body.get("count"), body.get("name") or body.get("job", {}).get("name"))
+        point += ("outcome" in body, body.get("offset"))  # type: ignore[assignment]
         await asyncio.sleep(draw.randrange(3) / 1000)
-        is_stopped = stops[point] < 2 and draw.random() < share and asked["fence"] == job.fence
-        answer = None if is_stopped and not stops[point] else await ask(link, method, path, body, **rest)
-        if is_stopped and job.stop:
+        is_lost = stops[point] < 2 and draw.random() < share and stops.total() < 60
+        link._waiting.check()
+        answer = None if is_lost and not stops[point] else await post(link, what, body, *rest)
+        if is_lost and not link._waiting.is_ending:
             stops[point] += 1
-            job.fence, job.awaits_budget = -1, True
-            job.stop()
-            raise Refused("it is lost", code="attempt_is_over")
+            if isinstance(link.link, MemoryLink):
+                link.link._node.jobs[link._call["job"]].awaits_budget = True
+            link._waiting.leave()
         await asyncio.sleep(draw.randrange(3) / 1000)
+        link._waiting.check()
         return answer
 
-    patch.setattr(MemoryLink, "ask", stopping)
+    patch.setattr(JobLink, "post", interrupting)
     return stops
 
 
-def test_no_attempt_takes_another_branch() -> None:
-    first = int(os.environ.get("QUORLA_TESTS_SEED", random.randrange(2**32)))
-    stopped = 0
-    for seed in range(first, first + PROGRAMS):
+def leaves(program: Program) -> list[Program]:
+    return [one for part in program["parts"] for one in leaves(part)] or [program]
+
+
+def ended(cluster: AnyCluster, run: Run) -> bool:
+    """False if it has stopped."""
+    cluster._until(lambda: run.state in ("succeeded", "failed") or run.stop, run._why)
+    return not run.stop
+
+
+def effects_of(cluster: AnyCluster, program: Program, *, may_stop: bool) -> set[str] | None:
+    """Checks one run. Returns its effects without what is new in each run, or None if it has stopped."""
+    effects.clear()
+    calls.clear()
+    key, kinds = secrets.token_hex(4), Counter(one["kind"] for one in leaves(program))
+    for name in (one["name"] for one in leaves(program) if one["kind"] == "receive"):
+        cluster.publish("given", name, key=f"{key} {name}")
+    run = cluster.start(main, program, context={"key": key})
+    if ended(cluster, run) and program["then"] == "is retried":
+        run = run.retry()
+    if not (has_ended := ended(cluster, run)):
+        assert may_stop, run.stop
+        run.cancel()
+    else:
+        assert set(run.result) <= set(effects)
+    assert set(Counter(effect.partition("=")[0] for effect in set(effects)).values()) <= {1}, effects
+    owners = defaultdict(set)
+    for name, seen in re.findall(r"<(\S+) ([^>]*#\w+)>", " ".join(effects)):
+        owners[seen.rpartition("#")[2]].add(name)
+        assert seen.partition("#")[0] in ("", f"{name} "), effects
+    assert all(len(names) == 1 for names in owners.values()), effects
+    told = [name for name, _ in cluster.events] if isinstance(cluster, Cluster) else None
+    published = told.count("told") if told is not None else len(list(cluster.client.kept_events("told", key=key)))
+    assert may_stop or published <= kinds["event"] + kinds["event_in_step"]
+    return {re.sub(r"#\w+", "#", effect) for effect in effects} if has_ended else None
+
+
+@pytest.fixture(params=["memory", "real"])
+def clusters(request: pytest.FixtureRequest, tmp_path: Any) -> Iterator[tuple[int, Any]]:
+    """How many programs run, and what gives the cluster for a run."""
+
+    def throw(_: object) -> str:
+        time.sleep(random.random() / 100)
+        return f"#m{next(draws)}"
+
+    def in_memory() -> Cluster:
+        cluster = Cluster(worker)
+        cluster.model("dice", throw)
+        return cluster
+
+    if request.param == "memory":
+        yield PROGRAMS, in_memory
+        return
+    with Provider() as provider, DevCluster(program=PROGRAM) as real, real.serve(worker):
+        provider.script("dice", throw)
+        (tmp_path / "models.toml").write_text(f'name = "models"\n{provider.table("dice")}')
+        real.quorla("apply", tmp_path / "models.toml", "--wait")
+        yield PROGRAMS // 4, lambda: real
+
+
+def test_a_replay_sees_what_the_first_run_saw(clusters: tuple[int, Any]) -> None:
+    first, (programs, cluster) = int(os.environ.get("QUORLA_TESTS_SEED", random.randrange(2**32))), clusters
+    interruptions = 0
+    for seed in range(first, first + programs):
         print("QUORLA_TESTS_SEED", seed)
-        draw = random.Random(seed)
-        program = {**generate(draw, "p", 3), "stays": draw.random() < 0.7}
-        effects.clear()
+        draw, kinds = random.Random(seed), FAMILIES[seed % len(FAMILIES)]
+        program = generate(draw, "p", 3, kinds)
+        program.update(stays=draw.random() < 0.7, then=draw.choice(["ends", "fails", "is retried"]))
+        may_stop = any(one["kind"] not in STEADY for one in leaves(program))
         with pytest.MonkeyPatch.context() as patch:
-            stops = stop_at_requests(patch, draw, draw.choice([0.1, 0.3, 1]))
-            trace = Cluster(worker).run(main, program).result
-        stopped += sum(stops.values())
-        outcomes = Counter(effect.partition("=")[0] for effect in set(effects))
-        assert set(outcomes.values()) == {1}, effects
-        assert set(trace) <= set(effects)
-    assert stopped
+            if may_stop:
+                for name, short in {"steps.DOUBTS_MAX": 5, "order.PATIENCE": 0.1, "backstop.PATIENCE": 0.1}.items():
+                    patch.setattr(f"quorla.{name}", short)
+            whole = (
+                None
+                if may_stop or kinds[0] is RACES
+                else effects_of(cluster(), {**program, "then": "ends"}, may_stop=False)
+            )
+            stops = interrupt(patch, draw, draw.choice([0.1, 0.3, 1]))
+            interrupted = effects_of(cluster(), program, may_stop=may_stop)
+        assert whole in (None, interrupted)
+        interruptions += stops.total()
+    assert interruptions

@@ -134,28 +134,62 @@ def test_the_sets_of_asyncio_wait_have_the_same_order_in_every_attempt() -> None
     assert sorted(Cluster(worker).run(as_they_come, 12).result) == list(range(12))
 
 
-def test_a_branch_that_can_not_be_taken_again_fails_before_the_other(
+def test_a_branch_that_can_not_be_taken_again_stops_before_the_other(
     cluster: AnyCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("quorla.order.PATIENCE", 0)
     run = cluster.start(native_timeout)
     until_it_waits(run)
     changed.add("the timeout is gone")
-    with pytest.raises(quorla.JobNotSucceeded) as failed:
-        finish(run, "slow")
-    assert "has now taken the other (step_differs). Use job.race or job.timeout" in failed.value.failure.message
+    next(step for step in run.steps if step.name == "slow").wait()
+    run.question("Go on?").answer("yes")
+    cluster._until(lambda: run.stop, lambda: run.state)
     assert effects == ["refund"]
+    run.cancel()
 
 
 @worker.function
-async def lost_timer(_: None, job: quorla.AsyncJob) -> str:
-    return await asyncio.wait_for(job.ask("Ship?"), 3600)
+async def native_limit(seconds: float, job: quorla.AsyncJob) -> str:
+    try:
+        word = await asyncio.wait_for(job.ask("Ship?"), seconds)
+    except asyncio.TimeoutError:
+        word = "refund"
+    return await act(job, word)
 
 
-def test_a_timer_that_can_not_fire_is_warned_of(cluster: AnyCluster, caplog: pytest.LogCaptureFixture) -> None:
-    run = cluster.start(lost_timer)
-    cluster._until(lambda: "timer of 3600 s can't fire. Use job.timeout" in caplog.text, lambda: caplog.text)
-    run.cancel()
+def test_a_timeout_of_asyncio_fires_while_its_job_waits(cluster: AnyCluster) -> None:
+    run = cluster.start(native_limit, 3600 if isinstance(cluster, Cluster) else 1.5)
+    until_it_waits(run).answer("yes")
+    assert (run.result, effects, list(states(run))) == ("refund", ["refund"], ["Ship?", "refund", "Go on?"])
+
+
+@pytest.mark.parametrize(("answered_after", "word"), [("59m", "ship"), ("61m", "refund")])
+def test_an_answer_counts_only_before_that_timeout_however_late_the_job_runs(answered_after: str, word: str) -> None:
+    cluster = Cluster(worker)
+    run = cluster.start(native_limit, 3600)
+    offer = cluster._offers.pop("native_limit")
+    cluster.advance(answered_after)
+    run.question("Ship?").answer("ship")
+    cluster.advance("1h")
+    cluster._offers["native_limit"] = offer
+    until_it_waits(run).answer("yes")
+    assert (run.result, effects) == (word, [word])
+
+
+@worker.function
+async def beating(_: None, job: quorla.AsyncJob) -> None:
+    async def beat() -> None:
+        while True:
+            await asyncio.sleep(60)
+
+    task = asyncio.ensure_future(beat())
+    effects.append("begun")
+    await job.sleep("30d")
+    task.cancel()
+
+
+def test_a_heartbeat_does_not_keep_waking_its_job() -> None:
+    assert (Cluster(worker).run(beating).state, len(effects)) == ("succeeded", 3)
 
 
 @worker.function

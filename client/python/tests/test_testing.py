@@ -39,7 +39,7 @@ def test_a_function_begins_again_after_each_kind_of_step() -> None:
     cluster.fake("b")
     cluster.fake("c")
     assert cluster.run(flow).result == [1, {"region": "eu"}]
-    assert (reached, cluster.elapsed, cluster.events) == ([0, 1, 2, 3, 4], timedelta(days=30), [("begun", 1)])
+    assert (reached, cluster.elapsed, cluster.events) == ([0, 0, 1, 2, 3, 4], timedelta(days=30), [("begun", 1)])
 
 
 def test_time_passes_only_as_far_as_the_test_says(cluster: Cluster) -> None:

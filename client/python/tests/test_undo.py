@@ -130,12 +130,14 @@ def nothing_yet() -> None:
     given_up.clear()
 
 
-@pytest.mark.parametrize(("answer", "result"), [("done", "PAY"), ("not-done", "MORE")])
-def test_a_payment_with_another_input_asks_after_a_retry(cluster: AnyCluster, answer: str, result: str) -> None:
-    retry = cluster.run(script, [PAY, {"value": "mail!"}]).retry(value=[{**PAY, "value": "more"}])
+def test_a_retry_with_another_input_keeps_no_effect_of_the_old_one(cluster: AnyCluster) -> None:
+    run, more = cluster.run(script, [PAY, {"value": "mail!"}]), [{**PAY, "value": "more"}]
+    with pytest.raises(quorla.Refused, match="the step pay has run with the old input"):
+        run.retry(value=more)
+    retry = run.retry(value=more, from_step="pay")
     assert (retry.question().name, effects) == ("pay", ["pay", "mail!"])
-    retry.answer(answer)
-    assert (retry.result, "more" in effects) == ([result], answer == "not-done")
+    retry.answer("not-done")
+    assert retry.result == ["MORE"]
 
 
 def test_a_payment_inside_a_step_that_runs_afresh_asks(cluster: AnyCluster) -> None:
@@ -203,4 +205,6 @@ def test_a_failed_undo_is_in_the_failure_once_and_its_retry_undoes_the_step(clus
     assert run.failure
     assert run.failure.message == f"pay!; the undo of the step book failed, see job {undo.id}"
     assert undo.retry().wait().state == "succeeded"
+    with pytest.raises(quorla.Refused, match="undone already"):
+        undo.retry()
     assert (run.retry().wait().state, effects) == ("succeeded", ["seat", "pay!", "undo", "undo", "seat", "pay!"])

@@ -19,7 +19,7 @@ from urllib.parse import quote, urlencode
 
 from quorla import batch, carried, jobs, results, values
 from quorla.administration import filter_query, path_of
-from quorla.amounts import Duration, to_seconds
+from quorla.amounts import Amount, Duration, to_budget, to_seconds
 from quorla.erasures import Erasures
 from quorla.errors import JobNotSucceeded, NotNow, OutcomeUnknown, QuorlaError, WaitTimedOut
 from quorla.events import EventKey, key_text
@@ -408,6 +408,8 @@ class AsyncClient(Erasures, AsyncFileMethods):
         value: Any = None,
         latest: bool = False,
         ignore_after: bool = False,
+        rerun_failures: bool = False,
+        budget: Amount | None = None,
     ) -> JobId:
         """Runs an ended job again, as a new job. A run of a definition repeats the steps that did not succeed, and
         `from_step`, with all steps that wait for them. A program repeats `from_step`, such as "implement 2" for the
@@ -415,10 +417,12 @@ class AsyncClient(Erasures, AsyncFileMethods):
 
         With `latest`, a run gets the current version of its definition, and keeps its due time, parameters and input.
         A job that its `after` has skipped keeps that condition, unless `ignore_after` is true.
+
+        With `rerun_failures`, steps run again whose failures the job has acted on. `budget` replaces the job's budget;
+        what the job has spent counts toward it. `value` is refused if an effect of the old input would be kept.
         """
-        if value is not None:
-            results.warn_of_kept(await self.info(job), from_step)
         given = {"from": from_step, "input": value, "latest": latest or None, "ignore_after": ignore_after or None}
+        given.update(rerun_failures=rerun_failures or None, budget=None if budget is None else to_budget(budget))
         changes = {name: it for name, it in given.items() if it is not None} or None
         return JobId((await self.ask("POST", f"{_path(job)}/{'rerun' if changes else 'retry'}", changes))["job_id"])
 
@@ -437,12 +441,19 @@ class AsyncClient(Erasures, AsyncFileMethods):
         return await self._change_matching("cancel", {"reason": reason, "dry_run": dry_run}, labels, filters)
 
     async def retry_matching(
-        self, /, *, dry_run: bool = False, labels: Mapping[str, str] | None = None, **filters: str | int
+        self,
+        /,
+        *,
+        dry_run: bool = False,
+        rerun_failures: bool = False,
+        labels: Mapping[str, str] | None = None,
+        **filters: str | int,
     ) -> ChangedJobs:
         """Retries all jobs that match the filters of `list` and have no retry yet, the oldest first. Without `state`,
         these are the jobs that have failed or exceeded their deadline. The result is as for `cancel_matching`.
         """
-        return await self._change_matching("retry", {"dry_run": dry_run}, labels, filters)
+        body = {"dry_run": dry_run, "rerun_failures": True} if rerun_failures else {"dry_run": dry_run}
+        return await self._change_matching("retry", body, labels, filters)
 
     async def _change_matching(
         self, verb: str, body: dict[str, Any], labels: Mapping[str, str] | None, filters: Mapping[str, str | int]

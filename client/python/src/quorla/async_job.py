@@ -36,7 +36,7 @@ class AsyncJob(Steps, AsyncFileMethods):
 
     def __init__(self, call: dict[str, Any], say: Say, link: Link, writes: Writes) -> None:
         super().__init__(call, say, link, writes)
-        self._loop = asyncio.get_running_loop()
+        self._loop: asyncio.AbstractEventLoop = asyncio.get_running_loop()
 
     @overload
     def call(
@@ -137,12 +137,11 @@ class AsyncJob(Steps, AsyncFileMethods):
         """Calls `work(*arguments)` on this event loop, awaits it if it is async, and records its result. See
         `Job.step`. For blocking work: `job.step(name, asyncio.to_thread, work, *arguments)`.
         """
-        local = self._numbered(Step.of_work(name, work, arguments, undo))
-        self._check_closure(local, work, local.owner, "tasks")
+        local = Step.of_work(name, work, arguments, undo)
+        run = LocalWork(local, work, self)
+        self._numbered(local)
 
         async def step() -> Any:
-            run = LocalWork(name, work, self, has_undo=undo is not None)
-
             async def do() -> dict[str, Any]:
                 with run:
                     result = work(*arguments)
@@ -213,20 +212,15 @@ class AsyncJob(Steps, AsyncFileMethods):
 
         return receive()
 
-    def sleep(self, seconds: Duration) -> Later[None]:
-        """Waits, also for weeks, and needs no slot meanwhile. `quorla job answer JOB now` ends it earlier."""
-        step = self._numbered(self._sleep_step(seconds))
+    def sleep(self, seconds: Duration, *, name: str | None = None) -> Later[None]:
+        """Waits, also for weeks, and needs no slot meanwhile. See `Job.sleep`."""
+        return self._runner.sleep(self._numbered(Step.of_sleep("sleep", seconds, name)))
 
-        async def sleep() -> None:
-            (await self._runner.finish(step)).whole()
-
-        return sleep()
-
-    def timeout(self, seconds: Duration) -> AbstractAsyncContextManager[None]:
+    def timeout(self, seconds: Duration, *, name: str | None = None) -> AbstractAsyncContextManager[None]:
         """`async with job.timeout("3d")` cancels its block after that time, with the steps that are open in it, and
-        raises TimeoutError. Unlike `asyncio.timeout`, it also fires while the job waits without a slot.
+        raises TimeoutError. Its time also runs on if the worker is lost. `name` is as for `sleep`.
         """
-        timer = self._numbered(self._sleep_step(seconds, "timeout"))
+        timer = self._numbered(Step.of_sleep("timeout", seconds, name))
         timer.is_deadline = True
         return races.Timeout(self._runner, timer)
 

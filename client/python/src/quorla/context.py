@@ -2,27 +2,28 @@
 
 from __future__ import annotations
 
-import hashlib
+import asyncio
 import threading
 import time
 from collections.abc import Mapping, Sequence
 from contextvars import ContextVar
 from datetime import datetime, timezone, tzinfo
-from functools import cached_property, partial
+from functools import cached_property
 from types import MappingProxyType
 from typing import Any, Callable, NoReturn
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
-from quorla import failures, jobs, results, values
-from quorla.amounts import Amount, Duration, to_money
-from quorla.async_client import AsyncClient
-from quorla.events import EventKey, key_text
+from quorla import failures, jobs, models, results, values
+from quorla.amounts import Amount, to_money
+from quorla.enclosing import enclosed, scope_of
+from quorla.events import EventKey
 from quorla.files import RunResult, Store
 from quorla.link import Link
 from quorla.memory import Memory
 from quorla.offer import Called, offer_of, result_type
 from quorla.payload import cut
+from quorla.publishing import Publisher
 from quorla.step import Step, Undo, When
 from quorla.steps import EndedStep, Runner
 from quorla.types import EventPublished
@@ -78,17 +79,17 @@ class Steps:
         self.context: Mapping[str, str] = MappingProxyType(dict(call.get("context") or {}))
         """What has travelled with it from its caller, such as the id of a request. Its steps inherit that."""
         self._call = call
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._thread: threading.Thread | None = None
         self._origin = call.get("origin") or {}
         self._memory = Memory(call.get("key"), call.get("state"))
         self._say = say
         self._writes = writes
         self._runner = Runner(call, link, writes)
-        self._published: dict[str, int] = {}
+        self._publisher: Publisher | None = None
         self._next_input: tuple[Any] | None = None
-        self._closures: dict[str, object] = {}
         # By the name of a step, what was refused within it. A framework may catch that error before its adapter can.
         self._refused_within: dict[str, str] = {}
-        """For each request of a step with hidden arguments: its task or thread, or None after the warning."""
 
     @cached_property
     def cancelled(self) -> Cancelled:
@@ -149,13 +150,12 @@ class Steps:
         """Lets OpenAI's client use the cluster's models: `openai.OpenAI(**job.openai)`. Each request is then a step
         of this job: it is paid once, and its cost is this job's. Don't keep the client for another job or attempt.
         """
-        self._runner.order.commit_eagerly()
-        return self._runner.link.openai(f"/v1/jobs/{quote(self.id, safe='')}/attempts/{self.fence}")
+        return self._models("openai")
 
     @property
     def anthropic(self) -> dict[str, Any]:
         """The same for Anthropic's client: `anthropic.Anthropic(**job.anthropic)`."""
-        return self.openai
+        return self._models("anthropic")
 
     def progress(self, share: float | str | None = None, message: str = "") -> None:
         """Reports progress: the fraction that is done, from 0 to 1, a message, or both. Only the last report of each
@@ -185,18 +185,11 @@ class Steps:
         if notify := on_request.get():
             notify()
 
-    def _check_closure(self, step: Step, work: object, owner: object, owners: str) -> None:
-        if not (getattr(work, "__closure__", None) or getattr(work, "__defaults__", None) or isinstance(work, partial)):
-            return
-        if self._closures.setdefault(step.place.content, owner) not in (owner, None):
-            self._closures[step.place.content] = None
-            results.log.warning(
-                "job %s runs the step %s in several %s, with the same arguments. If it begins again, they may get "
-                "each other's results. Pass what differs as an argument: job.step(name, function, item).",
-                self.id,
-                step.place.name,
-                owners,
-            )
+    def _models(self, package: str) -> dict[str, Any]:
+        self._runner.order.commit_eagerly()
+        path = f"/v1/jobs/{quote(self.id, safe='')}/attempts/{self.fence}"
+        models.track(package, path, self)
+        return self._runner.link.openai(path)
 
     def _call_step(self, function: Called, value: Any, when: When | None, undo: Undo | None, options: Any) -> Step:
         job = jobs.call(function, value, **options)
@@ -205,9 +198,6 @@ class Steps:
             job["function"]["version"] = options["version"]
         hint = Any if isinstance(function, str) else offer_of(function).input_type
         return Step.of_job(job, when, undo).written_from(value, hint)
-
-    def _sleep_step(self, seconds: Duration, name: str = "sleep") -> Step:
-        return Step.of_question(name, None, seconds, {"answers": ["now"], "otherwise": "now", "answered_by": []})
 
     def _result(self, function: Called, ended: EndedStep) -> Any:
         output = ended.whole()
@@ -245,15 +235,14 @@ class Steps:
     def _expense(self, amount: Amount, on: str | None, paid: bool, **tokens: int) -> dict[str, Any]:
         return {"amount": to_money(amount), "on": on, "paid": paid, **tokens}
 
-    async def _publish(self, event: str, value: Any, key: EventKey | None, partial: bool) -> EventPublished:
-        await self._runner.defaults.record()
-        content = [event, value] if key is None else [event, value, key_text(key)]
-        digest = hashlib.sha256(values.describe(content).encode()).hexdigest()
-        count = self._published[digest] = self._published.get(digest, -1) + 1
-        await self._runner.order.journal.commit()
-        client = AsyncClient.over(self._runner.link)
-        once = f"{self.id}-{digest}-{count}"
-        return await client.publish(event, value, key=key, from_job=self.id, idempotency_key=once, partial=partial)
+    async def _publish(
+        self, event: str, value: Any, key: EventKey | None, partial: bool, *, is_in_other_thread: bool = False
+    ) -> EventPublished:
+        self._publisher = self._publisher or Publisher(self.id, self._runner)
+        published = await self._publisher.publish(event, value, key, is_in_other_thread=is_in_other_thread)
+        if not partial:
+            results.check_reached_all(event, published)
+        return published
 
     def _write(self, output: str | bytes) -> None:
         if not self._runner.awaited and not self.waits:
@@ -263,22 +252,23 @@ class Steps:
 class LocalWork:
     """The code of a `job.step`, which runs within `with`. An exception there becomes the failure of the step."""
 
-    def __init__(self, name: str, work: Callable[..., Any], job: Steps, *, has_undo: bool) -> None:
-        self._name = name
-        self._has_undo = has_undo
-        self._work = work
+    def __init__(self, step: Step, work: Callable[..., Any], job: Steps) -> None:
+        self._place = step.place
+        self._has_undo = "undo" in step.terms
+        self._work = step.work = work
         self._job = job
-        self._error: BaseException | None = None
         self._text: str | None = None
         """The result, if it is a string that its record would only repeat."""
         self.end: dict[str, Any] = {}
 
     def __enter__(self) -> None:
         self._since = time.monotonic()
-        self._token = within_step.set(self._name)
+        self._token = within_step.set(self._place.name)
+        self._scope_token = enclosed.set(scope_of(self._place))
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
         within_step.reset(self._token)
+        enclosed.reset(self._scope_token)
         if error is not None and not isinstance(error, Exception):
             return False
         if vars(self._job).get("cancelled") and (error is not None or not self._has_undo):
@@ -287,7 +277,6 @@ class LocalWork:
             self._job._runner.waiting.has_left = True
             raise self._job._runner.waiting.signal
         if error is not None:
-            self._error = error
             self.end = failures.failed(error)
         self.end["wall_ms"] = int((time.monotonic() - self._since) * 1000)
         return True
@@ -304,7 +293,8 @@ class LocalWork:
     def result(self, ended: EndedStep) -> Any:
         """The recorded result, which is the same in this attempt and in later ones."""
         if error := ended.error:
-            raise error from self._error
+            # A replay does not have the exception itself, so this attempt must not show it as the cause.
+            raise error
         if ended.is_as_sent and self._text is not None:
             return self._text
         job = self._job

@@ -48,7 +48,6 @@ class Defaults:
         """The keys and values of fields that hold their defaults. They count wherever the program has put them."""
         self._inputs: dict[int, Any] = {}
         self._adopted: dict[tuple[int, str], tuple[Any, Any]] = {}
-        self._reduced: dict[str, str] = {}
         self._turn: asyncio.Lock | None = None
         self._exported = {(step["name"], step["count"]): step["input"] for step in exported}
         if exported:
@@ -96,14 +95,6 @@ class Defaults:
         with contextlib.suppress(Refused):
             async with self._lock:
                 await self._record()
-
-    def reduced(self, body: dict[str, Any]) -> dict[str, Any] | None:
-        """A request that differs, without its new defaults. Its refusal names the field that has really changed."""
-        job = body.get("job")
-        text = self._reduced.pop(job.get("stdin", "") if job else body.get("input", ""), None)
-        if text is None:
-            return None
-        return {**body, "job": {**job, "stdin": text}} if job else {**body, "input": text}
 
     @cached_property
     def _lock(self) -> asyncio.Lock:
@@ -190,9 +181,10 @@ class Defaults:
             adopted = list(_adoptions(step.generated, was, now))
         except (ValueError, TypeError):
             return
-        reduced = self._without_additions(now, was)
-        if _canonical(reduced) != _canonical(was):
-            self._reduced[step.text or ""] = to_json(reduced)
+        if _canonical(self._without_additions(now, was)) != _canonical(was):
+            # Without its new defaults, the stop names the field that has really changed.
+            if not (step.place.record or {}).get("is_void"):
+                step.text = to_json(self._without_additions(json.loads(step.text or ""), was))
             return
         step.text = recorded
         for field, plain, value in adopted:

@@ -52,6 +52,7 @@ class Execution:
 
         self._job = AsyncJob(call, say, link, self._writes) if offer.is_async else Job(call, say, link, self._writes)
         self._waiting = self._job._runner.waiting
+        self._job._runner.replay.code = offer.code
         self._has_returned = False
         self.is_stopped = False
         """Whether the function was asked to stop before it had returned."""
@@ -73,7 +74,7 @@ class Execution:
             log.warning("job %s: its input, steps or result could not be transferred: %s", self._job.id, error)
             end = {"outcome": GIVEN_UP} if passes else failures.failed(error)
         if end["outcome"] != GIVEN_UP and not self.is_stopped:
-            await self._job._runner.report_left_out()
+            await self._job._runner.report_end(has_failed="failed" in end["outcome"])
         await self._writes.close()
         return end
 
@@ -139,7 +140,7 @@ class Execution:
         try:
             with self.printed, Around(self._offer.middleware, value, self._job):
                 result = await self._offer.function(value, self._job)
-                order.check()
+                await self._job._runner.check_end()
             return result, None
         except GeneratorExit:
             raise

@@ -152,8 +152,8 @@ class Job(Steps, FileMethods):
         if inspect.iscoroutinefunction(work):
             raise TypeError(f"the step {name} is async, so the function that requests it must be `async def` too")
         step = Step.of_work(name, work, arguments, undo)
-        self._check_closure(step, work, threading.current_thread(), "threads")
-        run = LocalWork(name, work, self, has_undo=undo is not None)
+        step.thread = threading.current_thread()
+        run = LocalWork(step, work, self)
         waiting = self._runner.waiting
 
         async def find() -> EndedStep | None:
@@ -177,6 +177,7 @@ class Job(Steps, FileMethods):
             finally:
                 ended = self._on_loop([], record)
         assert ended, "work that is not recorded has raised"
+        self._runner.note_end(step, ended)
         result: R = run.result(ended)
         return result
 
@@ -232,10 +233,12 @@ class Job(Steps, FileMethods):
         step = Step.of_event(event, key, within, otherwise)
         return self._received(step, self._on_loop([step], lambda: self._runner.finish(step)), of, otherwise)
 
-    def sleep(self, seconds: Duration) -> None:
-        """Waits, also for weeks, and needs no slot meanwhile. `quorla job answer JOB now` ends it earlier."""
-        step = self._sleep_step(seconds)
-        self._on_loop([step], lambda: self._runner.finish(step)).whole()
+    def sleep(self, seconds: Duration, *, name: str | None = None) -> None:
+        """Waits, also for weeks, and needs no slot meanwhile. `quorla job answer JOB now` ends it earlier. With a
+        `name`, it stays the same sleep if new code changes its time.
+        """
+        step = Step.of_sleep("sleep", seconds, name)
+        self._on_loop([step], lambda: self._runner.sleep(step))
 
     def spend(
         self,
@@ -263,10 +266,12 @@ class Job(Steps, FileMethods):
         self, event: str, value: Any = None, *, key: EventKey | None = None, partial: bool = False
     ) -> EventPublished:
         """Publishes an event with this value, for its readers and the jobs that wait for it with this `key`. It does
-        not start the definition that created this job. If the function begins again and repeats the event with the same
-        value, that has no effect, as long as idempotency keys are remembered. `partial` is as in `Client.publish`.
+        not start the definition that created this job. This is a step, so later attempts and retries don't repeat it.
         """
-        return self._on_loop([], lambda: self._publish(event, value, key, partial))
+        is_in_other_thread = threading.current_thread() is not self._thread
+        return self._on_loop(
+            [], lambda: self._publish(event, value, key, partial, is_in_other_thread=is_in_other_thread)
+        )
 
     def write(self, output: str | bytes) -> None:
         """Adds to the output of the job. `client.follow` and `quorla job logs --follow` show it at once."""

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import logging
 import math
-from typing import Any
+from collections.abc import Awaitable
+from typing import Any, Callable
 from urllib.parse import quote
 
 from quorla.errors import QuorlaError, Refused
@@ -12,6 +13,9 @@ from quorla.link import Link
 from quorla.payload import to_json
 from quorla.transport import ANSWER_WITHIN
 from quorla.waiting import Waiting
+
+Post = Callable[[str, dict[str, Any]], Awaitable[Any]]
+"""`JobLink.post`."""
 
 log = logging.getLogger("quorla")
 

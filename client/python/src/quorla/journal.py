@@ -7,7 +7,7 @@
     ~STEP.N:MS  a timer of its own has fired: the one of this length, and the Nth that it set after the step's end
     #MARK:COUNT a step with this fingerprint has this count, even if its request has not arrived
     xSTEP       the step has lost a race, and is cancelled
-    ^MARK       something has happened that is no step, such as the start of an approved tool
+    ^MARK       something has happened that is no step, such as the start of an approved tool or a kept failure
     @JOB        this job has written the following entries; a retry continues the order of its job
 
 Steps and jobs are short digests. Steps that were never open together with another one have no entries.
@@ -70,8 +70,8 @@ class Journal:
         self._post = post
         self._author = jobs_key([job])
         self._is_signed = False
-        self._unsent: deque[tuple[str, str | None]] = deque()
-        """Words, each with the job that is cancelled together with it."""
+        self._unsent: deque[tuple[str, str | None, str | None]] = deque()
+        """Words, each with the job that is cancelled, and the job whose failure is kept, together with it."""
         self._sent = 0
         self._length = 0
         self._chosen = 0
@@ -111,15 +111,29 @@ class Journal:
                 (replaced.add if entry.is_replaced else replaced.discard)(entry.step)
             entry.may_be_void = bool(replaced)
 
-    def add(self, word: str, *, is_choice: bool = False, loser: str | None = None) -> None:
+    def add(self, word: str, *, is_choice: bool = False, loser: str | None = None, kept: str | None = None) -> None:
         """Appends an entry. A choice is committed before the next effect."""
         if not self._is_signed:
             self._is_signed = True
             self.add(f"@{self._author}")
-        self._unsent.append((f"{word} ", loser))
+        self._unsent.append((f"{word} ", loser, kept))
         self._length += len(word) + 1
         if is_choice:
             self._chosen = self._length
+
+    def keep(self, failed: str) -> None:
+        """R149: notes that the function acts on the failure of this job."""
+        if (mark := digest(failed)[:8]) not in self.marks:
+            self.marks.add(mark)
+            self.add(f"^{mark}", is_choice=True, kept=failed)
+
+    async def commit_only(self, word: str) -> None:
+        """Commits a last entry. The function has not acted on those that are unsent, so they are dropped."""
+        async with self._lock:
+            self._unsent.clear()
+            self._length = self._sent
+        self.add(word, is_choice=True)
+        await self.commit()
 
     async def commit(self) -> None:
         """Returns when the cluster has all choices so far."""
@@ -136,14 +150,17 @@ class Journal:
     async def _send(self) -> None:
         words: list[str] = []
         losers: list[str] = []
+        keep: list[str] = []
         size = 0
-        for word, loser in self._unsent:
-            if size >= APPENDED_BYTES_MAX or len(losers) == LOSERS_MAX:
+        for word, loser, kept in self._unsent:
+            if size >= APPENDED_BYTES_MAX or LOSERS_MAX in (len(losers), len(keep)):
                 break
             words.append(word)
             losers += [loser] if loser else []
+            keep += [kept] if kept else []
             size += len(word)
-        await self._post({"offset": self._sent, "text": "".join(words), "cancel": losers})
+        body = {"offset": self._sent, "text": "".join(words), "cancel": losers}
+        await self._post({**body, "keep": keep} if keep else body)
         self._sent += size
         for _ in words:
             self._unsent.popleft()

@@ -15,6 +15,7 @@ from quorla import values
 from quorla.middleware import Middleware
 from quorla.payload import cut, to_json
 from quorla.project import project_hash
+from quorla.replay import CODE_CHARS, digest
 from quorla.retries import RetryOn
 
 DESCRIPTION_BYTES_MAX = 4096
@@ -78,6 +79,14 @@ class Offer:
     def result_type(self) -> Any:
         """The type of its result."""
         return values.hints_of(self.function).result if self.is_typed else Any
+
+    @cached_property
+    def code(self) -> str:
+        """R148: changes with the code of its project. Other code may add steps to a job that has begun."""
+        project = None
+        with suppress(OSError, TypeError):
+            project = self.version and project_hash(inspect.getfile(inspect.unwrap(self.declared)))
+        return digest(f"{self.version} {project} {self._source()}")[:CODE_CHARS]
 
     def description(self) -> dict[str, Any]:
         """What the cluster keeps about it."""

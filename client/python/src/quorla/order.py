@@ -19,11 +19,11 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Callable
 
-from quorla.errors import QuorlaError, Refused, Waits
+from quorla.errors import QuorlaError, Waits
 from quorla.journal import Entry, Journal, jobs_key, step_key
-from quorla.tasks import number_tasks
+from quorla.tasks import Family, number_tasks
 from quorla.threads import resolve, running_loop, spawn
-from quorla.timers import Timer, Timers, is_library
+from quorla.timers import TIMERS_IN_A_ROW_MAX, Timer, Timers, is_library
 from quorla.waiting import Waiting
 
 if TYPE_CHECKING:
@@ -40,8 +40,6 @@ PATIENCE = 2.0
 """Seconds for which a replay waits for the function to do what it did before, beyond twice the time that it took."""
 PATIENCE_AFTER_RERUN = 0.1
 """The same once a step runs again, because all that followed from its end may then be missing."""
-TIMERS_IN_A_ROW_MAX = 64
-"""More timers between two other entries are a heartbeat, and are not noted."""
 
 
 @dataclass(eq=False)
@@ -68,6 +66,8 @@ class Wait:
     turn: asyncio.Future[None] | None = None
     held: asyncio.Future[None] | None = None
     """Set while its request is held back, because the function gave it up before."""
+    event: tuple[int, int] | None = None
+    """The time and the number of the event that it has got."""
 
 
 class _Next(enum.Enum):
@@ -90,6 +90,9 @@ class Order:
         self.is_stopped = False
         self.adopted: dict[object, Losers] = {}
         """Tasks that were started outside of the race that they run in."""
+        self.family: Family | None = None
+        self.overdue: Callable[[float], Timer | None] | None = None
+        """Finds a timer whose time was over before this one, while the job was waiting."""
         self._waiting = waiting
         self._is_eager = False
         self._open: dict[str, Wait] = {}
@@ -121,7 +124,7 @@ class Order:
         self.is_on = is_on
         self._stirred = self._turned = time.monotonic()
         races.set(())
-        number_tasks()
+        self.family = number_tasks()
         self.timers.watch()
 
     async def wait(self, steps: Sequence[Step], finish: Finish) -> list[EndedStep]:
@@ -187,15 +190,22 @@ class Order:
             spawn(self._commit())
         self._is_eager = True
 
-    def check(self) -> None:
-        """Raises if the function has taken another branch than before."""
-        if self._missed and any(entry.kind == "=" or not self._is_met(entry) for entry in self._missed):
-            hint = (
-                "Use job.race or job.timeout, or record the choice with job.step. If the code has changed on purpose, "
-                "`quorla job retry` lets it take the new branch."
-            )
-            message = "the function has acted on one outcome of a race or timeout, and has now taken the other"
-            raise Refused(message, code="step_differs", hint=hint)
+    @property
+    def is_replaying(self) -> bool:
+        """Whether something from before this attempt is still to happen to the function."""
+        return bool(self._expected or self._deferred or self._doubted or self._unnumbered)
+
+    def missed(self) -> Entry | None:
+        """The first choice that the function has acted on, if it has now taken another branch."""
+        return next((entry for entry in self._missed if entry.kind == "=" or not self._is_met(entry)), None)
+
+    def accept_missed(self) -> None:
+        """A person has let the function take its new branch."""
+        self._missed.clear()
+
+    def ring(self, timer: Timer) -> None:
+        """The step that stands for this timer has ended."""
+        self._timer_is_due(timer)
 
     def _begin(self, wait: Wait) -> None:
         wait.key = step_key(wait.steps[0].place)
@@ -218,7 +228,7 @@ class Order:
             step.wait = wait
         if wait.steps[0].place.record or wait.key in self.journal.ends:
             self._expect(wait)
-        if self._pump or self._has_entries():
+        if self._pump or self._has_entries() or self.overdue:
             self._wake()
 
     def _expect(self, wait: Wait) -> None:
@@ -231,6 +241,8 @@ class Order:
             wait.is_expected = True
             self._expected += 1
             ended_ms = max(record.get("ended_ms") or 0 for record in records)
+            if received := records[0].get("received"):
+                ended_ms = received["at_ms"]
             heapq.heappush(self._ends, (ended_ms, next(self._arrivals), wait))
 
     async def _admit(self, wait: Wait) -> None:
@@ -240,12 +252,10 @@ class Order:
             wait.held = asyncio.get_running_loop().create_future()
             await wait.held
         records = [step.place.record for step in wait.steps]
-        if not all(records):
-            if self._expected or self._has_entries():
-                self._new.append(asyncio.get_running_loop().create_future())
-                self._wake()
-                await self._new[-1]
-            self.check()
+        if not all(records) and (self._expected or self._has_entries()):
+            self._new.append(asyncio.get_running_loop().create_future())
+            self._wake()
+            await self._new[-1]
         if not all(record and record.get("fingerprint") for record in records):
             await self.journal.commit()
 
@@ -467,6 +477,11 @@ class Order:
                 break
             heapq.heappop(self._ends)
         first = self._ends[0][2] if self._ends else None
+        if self.overdue and self._open and (timer := self.overdue(self._ends[0][0] if first else math.inf)):
+            return self._fire(timer, is_new=True)
+        if first and first.event:
+            # R151
+            first = min((wait for wait in self._open.values() if wait.event), key=lambda wait: wait.event or ())
         if first and first.is_expected:
             return self._hand(first)
         while self._new:

@@ -1,8 +1,11 @@
-"""The waits for events that a function has begun, and that have not returned (R102)."""
+"""The waits for events that a function has begun, and that have not returned (R102, R151)."""
 
 from __future__ import annotations
 
+import asyncio
 import logging
+from collections.abc import Awaitable
+from typing import Callable
 
 from quorla.step import Step
 from quorla.threads import spawn
@@ -24,6 +27,7 @@ class Receivers:
         self._waiting = waiting
         self._open: dict[tuple[str, str | None], dict[Step, int]] = {}
         """By name and key, the oldest first, with `ends` when they began."""
+        self._next_look: asyncio.Task[None] | None = None
         self.ends = 0
         """How many steps of any kind have returned."""
 
@@ -42,6 +46,25 @@ class Receivers:
     def steps(self) -> list[Step]:
         """All of them."""
         return [step for same in self._open.values() for step in same]
+
+    async def look(self, own: Step, at: Callable[[Step], Awaitable[object]]) -> None:
+        """This step has got an event. Returns when all others have looked for one that was published earlier."""
+        await self._waiting.quiet()
+        if any(step is not own for step in self._without_event()):
+            self._next_look = self._next_look or spawn(self._look(at))
+            await asyncio.shield(self._next_look)
+
+    async def _look(self, at: Callable[[Step], Awaitable[object]]) -> None:
+        # Events that arrive together share these requests.
+        await self._waiting.quiet()
+        self._next_look = None
+        # A step that is refused gets its error from its own request.
+        await asyncio.gather(*map(at, self._without_event()), return_exceptions=True)
+
+    def _without_event(self) -> list[Step]:
+        """Only the oldest step of a topic can get its next event."""
+        oldest = (next(iter(same)) for same in self._open.values() if same)
+        return [step for step in oldest if step.wait and not (step.wait.event or step.wait.held)]
 
     async def _warn(self, earlier: Step) -> None:
         # Its task may just have been cancelled.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-from itertools import takewhile
 from typing import Any
 
 from quorla.errors import QuorlaError, Refused
@@ -59,16 +58,3 @@ def check_reached_all(event: str, published: EventPublished) -> None:
         message = f"the event {event} was published, but did not reach {', '.join(missed)}"
         hint = "Don't publish it again: its other readers have it. To accept this, pass partial=True."
         raise QuorlaError(message, code="event_missed", hint=hint, problem=dict(published))
-
-
-def warn_of_kept(job: JobView, from_step: str | None) -> None:
-    """Logs what a retry with another input does not repeat."""
-    if job["state"] == "succeeded" and from_step is None:
-        return
-    before = takewhile(lambda step: step["name"] != from_step, job.get("run_steps", ()))
-    if kept := [step["name"] for step in before if step["state"] == "succeeded"]:
-        log.warning(
-            "these steps keep their results from the old input, unless from_step repeats them: %s", ", ".join(kept)
-        )
-    elif not job.get("run_steps") and (job.get("steps") or (job["tasks"] or {}).get("succeeded")):
-        log.warning("the steps or tasks of job %s that have succeeded keep their results from the old input", job["id"])

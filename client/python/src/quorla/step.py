@@ -84,8 +84,24 @@ class Step:
         self.is_background = False
         """Whether the function continues as soon as it is requested."""
         self.keeps_failure = False
-        """Whether the function uses a failure as the result, so that a later attempt must get the same one (R36)."""
+        """Whether the function uses a failure as the result. Only a list that began under 0.4 tells the cluster."""
+        self.work: object = None
+        """The code of a `job.step`."""
+        self.thread: object = None
+        """The thread that runs that code, in a plain function."""
+        self.is_model = False
+        """Whether it is a request to a model, which the client of that model sends."""
         self.wait: Wait | None = None
+
+    @property
+    def is_effect(self) -> bool:
+        """Sleeps and clean-up steps are no effects."""
+        return "when" not in self.terms and self.terms.get("question", {}).get("answers") != ["now"]
+
+    @property
+    def call(self) -> str:
+        """The same in further tries of this step."""
+        return self.place.name if self.is_model else self.place.name + self.place.content
 
     @property
     def text(self) -> str | None:
@@ -159,6 +175,12 @@ class Step:
         if details is not None:
             job["stdin"] = details if isinstance(details, str) else values.describe(details, "details")
         return cls(question_name(text), {"job": job, "question": question}).written_from(details)
+
+    @classmethod
+    def of_sleep(cls, kind: str, seconds: Duration, name: str | None = None) -> Step:
+        """A sleep or a timeout."""
+        question = {"answers": ["now"], "otherwise": "now", "answered_by": []}
+        return cls.of_question(kind if name is None else f"{kind} {name}", None, seconds, question)
 
     @classmethod
     def of_event(cls, event: str, key: EventKey | None, within: Duration | None, otherwise: Any) -> Step:

@@ -17,7 +17,10 @@ from secrets import token_hex
 from typing import Any, Callable, TypeVar
 
 from quorla import failures, results
+from quorla.alarms import Alarms
 from quorla.async_client import WAIT_MAX, AsyncClient
+from quorla.backstop import Backstop
+from quorla.closures import Closures
 from quorla.defaults import Defaults
 from quorla.errors import BudgetExceeded, JobNotSucceeded, QuorlaError, Refused, Waits
 from quorla.execs import AsyncExec, ExecOptions, ExecOutput
@@ -25,19 +28,20 @@ from quorla.files import large
 from quorla.job_link import JobLink
 from quorla.journal import Journal, step_key
 from quorla.link import Link
-from quorla.order import Finish, Order
+from quorla.order import Finish, Order, races
 from quorla.payload import to_bytes, to_json
 from quorla.receivers import Receivers
-from quorla.replay import Replay, StepPosition
+from quorla.replay import STOP, Replay, StepPosition
 from quorla.retries import is_last_attempt
 from quorla.step import Step
+from quorla.tasks import path_of
 from quorla.threads import resolve, spawn
 from quorla.timers import is_library
 from quorla.transport import ANSWER_WITHIN
 from quorla.types import JobView, StepRun
 from quorla.values import InvalidValue
 from quorla.views import ENDED, Attempt, Gap, Output
-from quorla.waiting import Waiting
+from quorla.waiting import AWAITED_MAX, Waiting
 from quorla.writes import Writes
 
 T = TypeVar("T")
@@ -53,10 +57,6 @@ UNDO_GRACE = 60.0
 DOUBT_PAUSE = 0.02
 DOUBTS_MAX = 100
 """Pauses in which a late task can claim its record, before the step of another task counts as a change of it."""
-
-TIMER_IS_LOST = (
-    "job %s gives up its slot to wait for steps, so its asyncio timer of %g s can't fire. Use job.timeout or job.sleep."
-)
 
 START = StepPosition("", "", None, count=0)
 last_place: ContextVar[StepPosition] = ContextVar("last_place", default=START)
@@ -104,7 +104,10 @@ class Runner:
         self.waiting = Waiting(self._suspend, self._watch)
         # The parts of a runner don't refer back to it after `close`. Cycles would cost a worker a sixth of its time.
         self._job_link = JobLink(call, link, self.waiting)
-        self._replay = Replay()
+        self.replay = Replay()
+        self.first_job: str = call["job"]
+        """The job that has begun these steps: this one, or the first one that it retries."""
+        self._closures = Closures()
         self.defaults = Defaults(self._job_link.post, call.get("exported_steps", ()))
         self._unnumbered: list[StepPosition] = []
         self._numbering: asyncio.Task[None] | None = None
@@ -117,6 +120,8 @@ class Runner:
         self._inherits = os.environ.get("QUORLA_JOB_ID")
         self.order = Order(Journal(call["job"], partial(self._job_link.post, "steps/order")), self.waiting)
         self._receivers = Receivers(call["job"], self.waiting)
+        self.backstop = Backstop(self._job_link.post, self.replay, self.order, self.waiting)
+        self._alarms = Alarms(self._job_link.post, self.replay, self.order)
         self.has_order = True
         """False if the job's steps were recorded without their order. It then replays without one."""
         self.awaited = set(call.get("awaited", ()))
@@ -138,23 +143,31 @@ class Runner:
             page = await self._post("steps/replay", {"from": first})
             if first == 0:
                 self.has_order = page.get("order") is not None
+                self.first_job = page.get("first_job") or self.first_job
                 self.order.journal.load(page.get("order") or "")
-                self._replay.planned = self.order.journal.counts
+                self.replay.planned = self.order.journal.counts
             records += page["steps"]
             first = page["next"]
-        self._replay.load(records)
-        self._replay.unused -= self.defaults.load(records)
+        generated, journal = self.defaults.load(records), self.order.journal
+        self.replay.load([record for record in records if record["number"] not in generated])
+        self.backstop.losers = journal.cancelled | journal.give_ups.keys()
+        if self.replay.alarms:
+            self.order.overdue = self._alarms.overdue
 
     def close(self) -> None:
         """The function has ended."""
         self.waiting.close()
         self.order.timers.close()
+        self.order.overdue = None
 
-    async def report_left_out(self) -> None:
+    async def report_end(self, *, has_failed: bool) -> None:
         """Warns of recorded steps that the function has not requested, after it has ended."""
-        if not self._replay.unused:
+        if has_failed:
+            with suppress(QuorlaError, Waits):
+                await self._alarms.forget()
+        if not (self.backstop.unused() or self.backstop.has_reported):
             return
-        job, unused = self._call["job"], {"fence": self._call["fence"], "unused": sorted(self._replay.unused)}
+        job, unused = self._call["job"], {"fence": self._call["fence"], "unused": self.backstop.unused()}
         try:
             names = (await self.link.ask("POST", f"{self._job_link.path}/steps/left-out", to_json(unused)))["left_out"]
         except QuorlaError as error:
@@ -173,30 +186,59 @@ class Runner:
             place.before = last_place.get()
             last_place.set(place)
             waiting.watch(step.owner)
-        if not self._replay.number(place, in_order=step.owner is waiting.main and not is_in_other_thread):
+        in_order = step.owner is waiting.main and not is_in_other_thread
+        self.backstop.has_threads |= is_in_other_thread
+        if not (in_order or self.replay.is_old):
+            place.task = path_of(step.owner)
+            place.closure = self._closures.mark(step) if step.work else ""
+        if not self.replay.number(place, in_order=in_order):
             self._unnumbered.append(place)
             self._numbering = self._numbering or spawn(self._number_rest())
 
     async def wait_for(self, steps: Sequence[Step], finish: Finish) -> list[EndedStep]:
         """The function waits for these steps. `finish` brings them to their ends."""
-        with self.waiting:
+        with self.waiting, self.backstop.resting():
             for step in steps:
                 await self._numbered(step)
-            give_ups = self.order.journal.give_ups
-            if give_ups and steps and step_key(steps[0].place) in give_ups:
-                # They are not requested again, but they are not left out either.
-                self._replay.unused -= {step.place.record["number"] for step in steps if step.place.record}
             ends = await self.order.wait(steps, finish)
+            for step, ended in zip(steps, ends):
+                self.note_end(step, ended)
             self._receivers.ends += 1
             if self.awaited and any(ended.id in self.awaited for ended in ends):
                 self.awaited.clear()
             return ends
 
+    def note_end(self, step: Step, ended: EndedStep) -> None:
+        """The function gets this end."""
+        if ended.job and ended.job["state"] != "succeeded" and step.is_effect and not step.is_background:
+            self.backstop.saw_failure(step, ended.id)
+
+    async def admit(self, step: Step) -> None:
+        """Returns when a request to a model may be sent."""
+        await self._numbered(step)
+        await self.waiting.decided()
+        await self._clear(step)
+
+    async def check_end(self) -> None:
+        """The function has returned. Its result is an effect too."""
+        if self.order.missed():
+            with self.waiting, self.backstop.resting():
+                await self.backstop.check_branch()
+
+    async def sleep(self, step: Step) -> None:
+        """R155: does not repeat a sleep whose time new code has changed, if the job has gone on after it."""
+        may_race = races.get() or self.waiting.main not in (None, asyncio.current_task())
+        if may_race or not step.place.is_over:
+            (await self.finish(step)).whole()
+
     async def finish(self, step: Step, echo: bool = False) -> EndedStep:
         """Requests a step, and waits for its end."""
 
         async def finish() -> list[EndedStep]:
-            return [await self._finish(step, echo)]
+            ended = await self._finish(step, echo)
+            if step.wait and step.wait.event and step.wait.key not in self.order.journal.ends:
+                await self._receivers.look(step, self._look_for_event)
+            return [ended]
 
         if step.awaits_event:
             self._receivers.add(step)
@@ -238,7 +280,7 @@ class Runner:
         journal = self.order.journal
         for step in losers:
             key = step_key(step.place)
-            if key in journal.cancelled or "when" in step.terms:
+            if key in journal.cancelled or "when" in step.terms or step.is_model:
                 continue
             if step.is_sent and not step.job:
                 # The first request could still arrive after the cancel.
@@ -314,7 +356,7 @@ class Runner:
         # What is paid already is also recorded while the function is being ended.
         with nullcontext() if expense["paid"] else self.waiting:
             if not expense["paid"]:
-                await self.order.journal.commit()
+                await self.backstop.act()
             try:
                 path = f"{self._job_link.path}/spend"
                 told = await self._job_link.ask("POST", path, body, ANSWER_WITHIN, token_hex(16))
@@ -341,7 +383,7 @@ class Runner:
     async def exec(self, job: str, command: Sequence[str], stdin: str | bytes, options: ExecOptions) -> ExecOutput:
         """Runs a command inside a step. The function keeps its slot meanwhile."""
         with self.waiting:
-            await self.order.journal.commit()
+            await self.backstop.act()
             return await (await AsyncExec.open(self.link, job, command, **options)).collect(stdin)
 
     async def printed(self, job: JobView) -> tuple[bytes, bool]:
@@ -371,6 +413,9 @@ class Runner:
         echoing = None
         if echo and "when" not in step.terms:
             first = await self._request(step, 0)
+            while _is_stop(first):
+                await self.waiting.park([first["job"]["id"]], step.owner)
+                first = await self._request(step, 0)
             echoing = None if self.awaited else self._echo(first["job"]["id"])
         while (run := await self._request(step, 0 if step.is_background else STEP_WAIT_MS_MAX))["must_wait"]:
             await self.waiting.park([run["job"]["id"]], step.owner, step.is_deadline)
@@ -440,20 +485,23 @@ class Runner:
                 told = await self._post("steps/local", body)
         else:
             told = await self._post("steps/local", body)
-        step.job = told["step"] or step.job
+        if not (told["run"] and _is_stop(told["run"])):
+            step.job = told["step"] or step.job
         return told
 
     async def _number_rest(self) -> None:
         await self.waiting.quiet()
         for _ in range(DOUBTS_MAX):
             # Tasks whose steps are recorded continue first, so that a new step does not take one of their records.
-            self._unnumbered = [place for place in self._unnumbered if not self._replay.number_by_request(place)]
+            late = set(map(path_of, self.backstop.busy())) - {""}
+            self._unnumbered = [place for place in self._unnumbered if not self.replay.number_by_request(place, late)]
             self._wake_numbered()
             await self.waiting.quiet()
-            if not any(map(self._replay.is_doubtful, self._unnumbered)):
+            has_late = bool(late or self.backstop.busy()) or self.backstop.has_threads
+            if not any(self.replay.is_doubtful(place, has_late=has_late) for place in self._unnumbered):
                 break
             await asyncio.sleep(DOUBT_PAUSE)
-        self._replay.number_loosely(self._unnumbered)
+        self.replay.number_loosely(self._unnumbered)
         self._unnumbered = []
         self._numbering = None
         self._wake_numbered()
@@ -472,12 +520,27 @@ class Runner:
         await self._numbered(step)
         if self.waiting.asking:
             await self.waiting.decided()
-        record = None if step.has_files else self._replay.result(step.place)
+        record = None if step.has_files else self.replay.result(step.place)
         await self.defaults.settle(step, is_sent=record is None)
         if record is None:
+            await self._clear(step)
             return None
+        _note_event(step, record.get("received"))
         await self._pass(record["job"])
         return EndedStep(to_bytes(record["output"] or ""), record["failed"], id=record["job"])
+
+    async def _clear(self, step: Step) -> None:
+        if self.replay.has_lost_record(step.place):
+            raise self._closures.mixed_up(step)
+        if step.is_effect:
+            await self.backstop.clear(step)
+            if step.is_model and not step.place.record:
+                self.awaited.clear()
+
+    async def _look_for_event(self, step: Step) -> None:
+        if step.place.record or step.is_sent or not any(self.replay.effects()):
+            await self.order.journal.commit()
+            await self._request(step, 0)
 
     async def _pass(self, step: str) -> None:
         if step in self.awaited:
@@ -491,10 +554,10 @@ class Runner:
             for part in step.terms.keys() & {"job", "undo"}:
                 step.terms[part] = await results.attached(self.link, step.terms[part])
             step.is_attached = True
-        body = {**step.terms, "count": step.place.count, "fingerprint": step.place.fingerprint}
+        body = {**step.terms, "count": step.place.count, "fingerprint": self.replay.fingerprint(step.place)}
         if self._inherits:
             body["inherits"] = self._inherits
-        if step.keeps_failure:
+        if step.keeps_failure and self.replay.is_old:
             body["keeps_failure"] = True
         return body
 
@@ -504,10 +567,13 @@ class Runner:
         body = {**await self._body(step), "timeout_ms": wait_ms}
         step.is_sent = True
         run: StepRun = await self._post("steps", body, wait_ms / 1000 + ANSWER_WITHIN)
-        step.job = run["job"]["id"]
-        # R63: an earlier step in its place is stopped first.
-        if step.is_background and run["job"]["state"] != "stopping":
-            run["must_wait"] = False
+        if not _is_stop(run):
+            step.job = run["job"]["id"]
+            question: Any = run["job"].get("question") or {}
+            _note_event(step, question.get("received"))
+            # R63: an earlier step in its place is stopped first.
+            if step.is_background and run["job"]["state"] != "stopping":
+                run["must_wait"] = False
         if run.get("replayed") is False:
             self.awaited.clear()
         if run["must_wait"] or run.get("replayed") is False:
@@ -546,10 +612,12 @@ class Runner:
 
     async def _suspend(self, steps: list[str], any_of: bool) -> bool:
         await self._writes.announced()
-        delays = [timer.delay_ms for timer in self.order.timers.pending()]
-        if delays:
-            # The stop order can overtake the reply, so this comes first.
-            log.warning(TIMER_IS_LOST, self._call["job"], min(delays) / 1000)
+        if self.order.is_on and not self._call.get("is_export"):
+            alarms = await self._alarms.set(self.waiting.parked_tasks)
+            if alarms is None:
+                return False
+            if alarms:
+                steps, any_of = [*alarms, *(steps if any_of else steps[-1:])][:AWAITED_MAX], True
         return bool((await self._post("await", {"steps": steps, "any": any_of}))["waits"])
 
     async def _watch(self, step: str) -> None:
@@ -558,9 +626,14 @@ class Runner:
             await asyncio.sleep(0)
 
     async def _post(self, what: str, body: dict[str, Any], within: float = ANSWER_WITHIN) -> Any:
-        try:
-            return await self._job_link.post(what, body, within)
-        except Refused as error:
-            if error.code != "step_differs" or not (reduced := self.defaults.reduced(body)):
-                raise
-        return await self._post(what, reduced, within)
+        return await self._job_link.post(what, body, within)
+
+
+def _is_stop(run: StepRun) -> bool:
+    """R147: whether the cluster has answered with a question to a person, and not with the step."""
+    return run["must_wait"] and run["job"]["name"].startswith(STOP)
+
+
+def _note_event(step: Step, received: dict[str, int] | None) -> None:
+    if received and step.wait:
+        step.wait.event = received["at_ms"], received["number"]

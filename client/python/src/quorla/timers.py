@@ -7,6 +7,7 @@ code in a `job.step` and of the rest of the program are left alone. So are all t
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from contextvars import Context, ContextVar, copy_context
 from dataclasses import dataclass
 from typing import Any, Callable
@@ -17,6 +18,8 @@ is_library: ContextVar[bool] = ContextVar("is_library", default=False)
 """Whether this code runs for the function, but is not its own."""
 
 FORGOTTEN_MIN = 64
+TIMERS_IN_A_ROW_MAX = 64
+"""More timers than this between two steps are a heartbeat."""
 
 
 @dataclass(eq=False)
@@ -28,6 +31,11 @@ class Timer:
     """The end that the function had seen last when it set the timer, and how many others it had set since."""
     run: Callable[[], object]
     handle: asyncio.TimerHandle | None = None
+    key: str = ""
+    """As `name`, but other kinds of timers don't change it. Empty for a heartbeat."""
+    task: asyncio.Task[Any] | None = None
+    """The task that has set it."""
+    is_sleep: bool = False
 
     @property
     def is_cancelled(self) -> bool:
@@ -43,6 +51,8 @@ class Timers:
         self._set: dict[Timer, None] = {}
         self._forget_at = FORGOTTEN_MIN
         self._count = 0
+        self._fired = 0
+        self._kinds: Counter[str] = Counter()
         self.after = ""
 
     def watch(self) -> None:
@@ -59,7 +69,8 @@ class Timers:
 
     def follow(self, step: str) -> None:
         """The function has seen the end of this step."""
-        self.after, self._count = step, 0
+        self.after, self._count, self._fired = step, 0, 0
+        self._kinds.clear()
 
     def pending(self) -> list[Timer]:
         """Those that will fire, the oldest first."""
@@ -71,9 +82,18 @@ class Timers:
         if timer.handle and not timer.is_cancelled:
             timer.handle.cancel()
             self._set.pop(timer, None)
+            self._fired += 1
             timer.run()
 
-    def _add(self, timer: Timer) -> None:
+    def _add(self, timer: Timer, callback: object) -> None:
+        name = getattr(callback, "__qualname__", "")
+        timer.task = asyncio.current_task()
+        timer.is_sleep = name == "_set_result_unless_cancelled"
+        is_timeout = str(getattr(callback, "__module__", "")).startswith(("asyncio", "anyio")) and not timer.is_sleep
+        if self._fired < (TIMERS_IN_A_ROW_MAX if is_timeout else 1):
+            kind = f"{getattr(timer.task, 'path', '')} {name}"
+            self._kinds[kind] += 1
+            timer.key = f"{self.after} {kind} {self._kinds[kind]}"
         self._set[timer] = None
         self._count += 1
         if len(self._set) > self._forget_at:
@@ -91,7 +111,7 @@ def _watching(loop: asyncio.BaseEventLoop) -> Callable[..., asyncio.TimerHandle]
         delay_ms = round(min(max(when - loop.time(), 0) * 1000, 2**53))
         timer = Timer(delay_ms, f"{timers.after}.{timers._count}", lambda: within.run(callback, *arguments))
         timer.handle = plain(when, timers._due, timer)
-        timers._add(timer)
+        timers._add(timer, callback)
         return timer.handle
 
     return call_at

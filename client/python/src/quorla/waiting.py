@@ -76,6 +76,11 @@ class Waiting:
         """Whether the function has ended, or must."""
         return self.has_left or self._is_over
 
+    @property
+    def parked_tasks(self) -> list[asyncio.Task[Any] | None]:
+        """The tasks whose steps must wait."""
+        return [parked.runner for parked in self._parked]
+
     def check(self) -> None:
         """Raises `Waits` if the function must end."""
         if self.is_ending:

@@ -21,8 +21,10 @@ from quorla import values
 from quorla.amounts import Duration
 from quorla.async_job import AsyncJob
 from quorla.context import on_request, within_step
+from quorla.enclosing import enclosed
 from quorla.errors import Failure, Refused
 from quorla.functions import Job
+from quorla.models import TURN
 from quorla.replay import digest
 from quorla.step import NAME_BYTES_MAX
 from quorla.threads import in_thread, running_loop, spare_loop
@@ -124,7 +126,7 @@ class Run:
         if kind not in self._clients:
             settings = getattr(self.job, kind.__module__.partition(".")[0])
             # Nothing closes it, and its event loop may end before it does. So it must not keep connections.
-            headers = {**settings.get("default_headers", {}), "connection": "close"}
+            headers = {**settings.get("default_headers", {}), "connection": "close", TURN: ""}
             self._clients[kind] = kind(**{**settings, "default_headers": headers})
         client: C = self._clients[kind]
         return client
@@ -191,9 +193,25 @@ class Run:
         key = digest(json.dumps([within_step.get(), *parts], default=_stable, skipkeys=True))
         return digest(f"{key} {next(_counts.setdefault(self.job, {}).setdefault(key, itertools.count()))}")[:16]
 
+    def keep(self, name: str, value: str) -> str:
+        """The value that the first attempt had here. It also helps to tell parallel tasks apart."""
+        if within_step.get() or self.job._runner.replay.is_old:
+            return value
+        if isinstance(self.job, AsyncJob):
+            return str(_on_loop(self.job, partial(self.async_keep, name, value)))
+        return self.job.step(name, partial(str, value))
+
+    async def async_keep(self, name: str, value: str) -> str:
+        """The same on this event loop."""
+        if within_step.get() or self.job._runner.replay.is_old:
+            return value
+        if not isinstance(self.job, AsyncJob):
+            return await in_thread(self.keep, name, value)
+        return await self.job.step(name, partial(str, value))
+
     def will_replay(self, name: str) -> bool:
         """Whether an earlier attempt has recorded a step with this name that this one has not reached yet."""
-        return self.job._runner._replay.has_unclaimed(name)
+        return self.job._runner.replay.has_unclaimed(name)
 
     def memoize(self, name: str, work: Callable[[], Any], codec: Codec) -> Any:
         """Records the result of blocking work as a step, unless the work requests steps itself: a replay must reach
@@ -203,7 +221,7 @@ class Run:
             return work()
         if self.will_replay(name):
             return codec.read(self.step(name, lambda: codec.write(work())))
-        with _Unrecorded(self) as unrecorded:
+        with _Unrecorded(self, name) as unrecorded:
             result = work()
             if unrecorded.has_steps:
                 return result
@@ -222,7 +240,7 @@ class Run:
             return await work()
         if self.will_replay(name):
             return codec.read(await self.async_step(name, written))
-        with _Unrecorded(self) as unrecorded:
+        with _Unrecorded(self, name) as unrecorded:
             result = await work()
             if unrecorded.has_steps:
                 return result
@@ -338,8 +356,9 @@ class Run:
 class _Unrecorded:
     """Work that becomes a step after it has run. Meanwhile the job keeps its slot, or the result would be lost."""
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: Run, name: str) -> None:
         run.check()
+        self._name = name
         self.has_steps = False
         self._waiting = run.job._runner.waiting
         self._loop = run.job._loop or spare_loop()
@@ -348,11 +367,13 @@ class _Unrecorded:
     def __enter__(self) -> _Unrecorded:
         count_as_step()
         self._token = on_request.set(self._requests_step)
+        self._scope_token = enclosed.set(digest(self._name))
         self._loop.call_soon_threadsafe(self._open)
         return self
 
     def __exit__(self, *_: object) -> None:
         on_request.reset(self._token)
+        enclosed.reset(self._scope_token)
         self._release()
 
     def hand_over(self, write: Callable[[Any], Any], result: Any) -> Callable[[], Any]:
@@ -384,7 +405,7 @@ class _Unrecorded:
 
 
 class _Work:
-    """Unlike a closure, it gets no warning from `job.step`: what differs is in the name and the arguments."""
+    """Unlike a closure, it is no part of the identity of its step: what differs is in the name and the arguments."""
 
     def __init__(self, work: Callable[[], Any]) -> None:
         self._work = work

@@ -50,7 +50,7 @@ class Cluster(AnyCluster):
             offer.description()
         self._attempts = Attempts(self._offers, dict(params or {}), runs_commands=run_commands)
         self._node = Node(self._attempts, WaitingThread() if same_thread else None)
-        self._models = Models(self._node.jobs)
+        self._models = Models(self._node)
         self._attempts.link = inside = MemoryLink(self._node, self._models)
         outside = BlockingLink(self._node, self._models)
         awaiting = AwaitingLink(self._node, self._models)

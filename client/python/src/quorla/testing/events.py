@@ -22,6 +22,7 @@ class _Event:
     topic: Json
     value: str
     at: int
+    end_number: float
 
 
 class KeptEvents:
@@ -30,12 +31,12 @@ class KeptEvents:
     def __init__(self) -> None:
         self._events: list[_Event] = []
 
-    def publish(self, topic: Json, value: str, now: int, live: Iterable[Record]) -> Json:
-        """Keeps an event, and returns the answer of a node."""
+    def publish(self, topic: Json, value: str, now: int, live: Iterable[Record], ends: int) -> Json:
+        """Keeps an event, and returns the answer of a node. So many jobs have ended before it."""
         check(topic)
         if len(value.encode()) > EVENT_BYTES_MAX:
             raise Refused(f"publish an event: it may have at most {EVENT_BYTES_MAX} bytes", code="limit_exceeded")
-        self._events.append(_Event(topic, value, now))
+        self._events.append(_Event(topic, value, now, ends - 0.5))
         waiting = sum(job.awaited_event == topic and not job.outcome for job in live)
         lists: Json = {"runs": [], "paused": [], "left_out": [], "over_quota": []}
         return {**lists, "number": len(self._events), "waiting": waiting, "leaves_steps_out": False}
@@ -49,6 +50,7 @@ class KeptEvents:
             if event.topic == step.awaited_event and number not in job.received and now <= event.at + KEPT_MS:
                 job.received.add(number)
                 step.event_number = number
+                step.event_time = {"at_ms": event.end_number, "number": number}
                 return event.value
         return None
 

@@ -4,19 +4,26 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import itertools
 import json
 import re
 import secrets
 import threading
 import weakref
-from collections import Counter
-from collections.abc import Mapping
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from quorla.models import turn_of
 from quorla.testing.fakes import Fake
 from quorla.testing.formats import COUNT_TOKENS, FORMATS
-from quorla.testing.record import Json, Record
+from quorla.testing.record import Json, ModelRequest, Record
+
+if TYPE_CHECKING:
+    from quorla.testing.node import Node
+
+FIRST_NUMBER = 1_000_000
+"""Above the numbers of all other steps."""
 
 _PATH = re.compile(r"/v1(?:/jobs/(?P<job>[^/]+)/attempts/(?P<fence>\d+)(?:/v1)?)?/(?P<route>[^?]*)")
 
@@ -33,40 +40,57 @@ class ModelError(Exception):
 class Models:
     """The scripted models of one cluster. As in a real one, a job that begins again gets its recorded answers."""
 
-    def __init__(self, jobs: Mapping[str, Record]) -> None:
+    def __init__(self, node: Node) -> None:
         self.fakes: dict[str, Fake] = {}
-        self._jobs = jobs
+        self._node = node
         self._key = secrets.token_hex(16)
         self._lock = threading.Lock()
-        self._counts: Counter[tuple[str, str, str]] = Counter()
-        self._recorded: dict[tuple[str, str, int], tuple[int, Json | ModelError]] = {}
-        """With the failed attempts that the job had then: after a further one, an error is not replayed."""
+        self._numbers = itertools.count(FIRST_NUMBER)
         _by_key[self._key] = self
 
     def settings(self, path: str) -> dict[str, Any]:
         """The arguments for the client of OpenAI or Anthropic."""
         return {"base_url": f"http://127.0.0.1:{_server().server_port}{path}", "api_key": self._key}
 
-    def answer(self, job: str | None, fence: str, route: str, body: Json) -> Json:
-        """The whole answer to a request. Raises `ModelError`."""
+    def answer(self, job: str | None, fence: str, route: str, body: Json, step: Json) -> tuple[Json | Exception, str]:
+        """The whole answer to a request, or its error, and the id of its step. `step` is the header Quorla-Step."""
         if job is None:
-            return self._ask(route, body)
-        identity = FORMATS[route].identity
-        request, failed_attempts = route + json.dumps(identity(body), sort_keys=True), self._jobs[job].failed_attempts
+            return self._ask(route, body), ""
+        record = self._node.jobs[job]
         with self._lock:
-            self._counts[job, fence, request] += 1
-            step = job, request, self._counts[job, fence, request]
-        then, outcome = self._recorded.get(step, (0, None))
-        if outcome is None or (isinstance(outcome, ModelError) and then != failed_attempts):
+            asked, is_new = self._step(record, int(fence), route, body, step)
+        if is_new:
             try:
-                recording = self._jobs[job].recording
-                outcome = recording.model(body, identity) if recording else self._ask(route, body)
-            except ModelError as error:
-                outcome = error
-            self._recorded[step] = failed_attempts, outcome
-        if isinstance(outcome, ModelError):
-            raise outcome
-        return outcome
+                recording, identity = record.recording, FORMATS[route].identity
+                asked.outcome = recording.model(body, identity) if recording else self._ask(route, body)
+            except Exception as error:
+                asked.outcome = error
+            asked.end_number = self._node.ends
+            asked.ended.set()
+        asked.ended.wait()
+        return asked.outcome or {}, asked.id
+
+    def _step(self, job: Record, fence: int, route: str, body: Json, step: Json) -> tuple[ModelRequest, bool]:
+        """Finds or adds the step of a request. True if the model must be asked."""
+        whole = FORMATS[route].identity(body)
+        text = json.dumps(whole, sort_keys=True)
+        identity = json.dumps(
+            [route, step.get("scope", ""), turn_of(whole) if step.get("is_turn") else whole], sort_keys=True
+        )
+        equal = [asked for asked in job.requests if asked.identity == identity]
+        found, attempt = next((asked for asked in equal if asked.fence < fence), None), (job.id, job.failed_attempts)
+        if found is None:
+            known = (identity, len(equal), step.get("fingerprint"), next(self._numbers), len(job.slots))
+            job.requests.append(ModelRequest(*known, attempt, fence, text))
+            return job.requests[-1], True
+        is_kept = found.is_kept and found.fence >= job.reruns_before
+        is_due_again = isinstance(found.outcome, Exception) and found.attempt != attempt and not is_kept
+        found.fence, found.fingerprint = fence, step.get("fingerprint")
+        if is_due_again:
+            found.attempt, found.outcome, found.ended, found.end_number = attempt, None, threading.Event(), None
+        elif found.body != text:
+            job.links["has_reused_turns"] = True
+        return found, is_due_again
 
     def _ask(self, route: str, body: Json) -> Json:
         name = body.get("model", "")
@@ -83,6 +107,8 @@ _by_key: weakref.WeakValueDictionary[str, Models] = weakref.WeakValueDictionary(
 
 
 class _Handler(BaseHTTPRequestHandler):
+    _step = ""
+
     def do_POST(self) -> None:
         body = json.loads(self.rfile.read(int(self.headers.get("content-length", 0))) or "{}")
         try:
@@ -108,7 +134,10 @@ class _Handler(BaseHTTPRequestHandler):
         spoken = FORMATS[path["route"]]
         for name in filter(body.get, spoken.state):
             raise ModelError(400, f"`{name}` needs state at the provider, which is refused", "state_at_provider")
-        answer = models.answer(path["job"], path["fence"], path["route"], body)
+        step = json.loads(self.headers.get("quorla-step", "{}"))
+        answer, self._step = models.answer(path["job"], path["fence"], path["route"], body, step)
+        if isinstance(answer, Exception):
+            raise answer
         if body.get("stream") and spoken.events:
             return "text/event-stream", spoken.stream(body, answer)
         return "application/json", json.dumps(answer)
@@ -118,8 +147,11 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_header("content-type", media_type)
         self.send_header("content-length", str(len(text.encode())))
         self.send_header("x-should-retry", "false")
-        self.end_headers()
-        self.wfile.write(text.encode())
+        for name in ("x-request-id", "request-id") if self._step else ():
+            self.send_header(name, self._step)
+        with suppress(ConnectionError):  # The function has given the request up.
+            self.end_headers()
+            self.wfile.write(text.encode())
 
 
 class _Server(ThreadingHTTPServer):

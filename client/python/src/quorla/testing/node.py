@@ -19,8 +19,9 @@ from quorla.payload import to_bytes, to_json, to_payload
 from quorla.testing import requests
 from quorla.testing.attempts import Attempts
 from quorla.testing.events import KeptEvents
-from quorla.testing.record import CLEAN_UP, CODES, CONSENT, Json, Record, invalid
+from quorla.testing.record import CLEAN_UP, CODES, CONSENT, Json, Record, invalid, is_internal
 from quorla.testing.run import CONTINUATIONS_MAX
+from quorla.testing.stops import kept_failures
 from quorla.testing.thread import WaitingThread
 from quorla.threads import function_executor, resolve, spawn
 
@@ -52,6 +53,11 @@ class Node:
         self._waiters: list[asyncio.Future[None]] = []
         self._is_due = False
         self._error: Exception | None = None
+
+    @property
+    def ends(self) -> int:
+        """How many jobs have ended. It stands for the time of an end, because many share one on the clock."""
+        return len(self.jobs) - len(self._live)
 
     def draft(self, request: Json, parent: Record | None = None, kind: str = "job") -> Record:
         """A job that is not accepted yet."""
@@ -118,7 +124,12 @@ class Node:
     def publish(self, topic: Json, value: str) -> Json:
         """Publishes an event."""
         self.changed()
-        return self._events.publish(topic, value, self.now, self._live)
+        return self._events.publish(topic, value, self.now, self._live, self.ends)
+
+    def look_for_event(self, step: Record) -> None:
+        """Ends a step that waits for an event, if one has come."""
+        if (value := self._events.take(step, self.now)) is not None:
+            self.answer(step, value)
 
     def question_of(self, job: Record, answer: str) -> Record:
         """The only open question that the answer to this job can be for."""
@@ -126,7 +137,7 @@ class Node:
             job = self.jobs[successor]
         if job.outcome:
             raise Refused(f"answer {job.name!r}: it has ended", code="job_has_ended")
-        sleeps = [step for step in job.live_steps() if step.is_sleep and answer == "now"]
+        sleeps = [step for step in job.live_steps() if step.is_sleep and answer == "now" and not is_internal(step.name)]
         found = sleeps or [step for step in job.live_steps() if step.is_asked]
         if len(found) != 1:
             why = f"asks {len(found)} questions" if found else "is not waiting for an answer"
@@ -234,8 +245,7 @@ class Node:
         taken: set[object] = set()
         try:
             for job in [job for job in self._live if not job.is_held]:
-                if (value := self._events.take(job, self.now)) is not None:
-                    self.answer(job, value)
+                self.look_for_event(job)
                 self._fire_timers(job)
                 turns = {job.key, job.cache_key} - {None}
                 if job.outcome and not job.stop:
@@ -391,7 +401,7 @@ class Node:
 
     def _end(self, job: Record) -> None:
         job.ended_fence = self.fence
-        job.end_number = len(self.jobs) - len(self._live)
+        job.end_number = self.ends
         del self._live[job]
         self.changed()
         _note_undo(job)
@@ -401,11 +411,12 @@ class Node:
         if not job.has_succeeded:
             if job.parent and job.steps_at_failure is None:
                 job.steps_at_failure = len(job.parent.slots)
+            job.links["kept_failures"] = kept_failures(job)
             return
-        if job.parent and job.steps_at_failure is not None:
+        if job.parent and job.reopens_from is not None:
             # R63: these steps may have been a fallback.
-            for slot in job.parent.slots[job.steps_at_failure :]:
-                slot.may_differ = True
+            for slot in job.parent.slots[job.reopens_from :]:
+                slot.may_differ = slot.is_reopened = True
         if job.end.get("continues"):
             self._continuations += 1
             request = {**job.request, "stdin": job.end["outcome"]["done"], "large_input": None}

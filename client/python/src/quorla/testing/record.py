@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import secrets
+import threading
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Callable
 
+from quorla.defaults import STEP_NAME
 from quorla.errors import Refused
 from quorla.jobs import RESULT_BYTES_MAX
 from quorla.payload import to_bytes, to_payload
@@ -42,6 +44,17 @@ class Slot:
     """That of its job's order when it was first requested."""
     is_void: bool = False
     """Whether a retry from a step repeats it."""
+    is_reopened: bool = False
+    """Whether it has followed a step that has since run again with success."""
+    is_kept: bool = False
+    """Whether the program has acted on its failure (R149)."""
+    is_replaced: bool = False
+    """Whether a person has accepted a change of it."""
+
+    @property
+    def runs_afresh(self) -> bool:
+        """Whether it counts as not having happened."""
+        return self.is_void or self.is_undone
 
     @property
     def is_undone(self) -> bool:
@@ -52,6 +65,28 @@ class Slot:
     def has_held_undo(self) -> bool:
         """Whether it has an undo that can still run."""
         return self.undo is not None and self.undo.is_held
+
+
+@dataclass(eq=False)
+class ModelRequest:
+    """A request of a job to a model. It is a step, but tests see it among the calls of their model."""
+
+    identity: str
+    count: int
+    fingerprint: str | None
+    number: int
+    position: int
+    """How many other steps its job had before it."""
+    attempt: tuple[str, int]
+    """The job that has made it, with its failed attempts: after a further one, an error is not replayed."""
+    fence: int
+    """The last attempt that has made it."""
+    body: str
+    id: str = field(default_factory=lambda: secrets.token_hex(13))
+    outcome: Json | Exception | None = None
+    ended: threading.Event = field(default_factory=threading.Event)
+    end_number: int | None = None
+    is_kept: bool = False
 
 
 @dataclass
@@ -73,6 +108,13 @@ class Record:
     question: Json | None = None
     id: str = field(default_factory=lambda: f"{secrets.token_hex(8)}-{secrets.token_hex(5)}")
     slots: list[Slot] = field(default_factory=list)
+    requests: list[ModelRequest] = field(default_factory=list)
+    first_job: str | None = None
+    """The job that has begun its steps, if that is another one."""
+    reruns_before: int = 0
+    """Kept failures run again, unless an attempt with this fence or a later one has requested them."""
+    reopens_from: int | None = None
+    """If it repeats a step: the number of the first step that may have depended on that."""
     order: str = ""
     """The order in which its program has seen its steps end (R106)."""
     end_number: int | None = None
@@ -122,6 +164,7 @@ class Record:
     """The numbers of the events that its steps have got. Its continuation has the same set."""
     event_number: int | None = None
     """The event that this step has got."""
+    event_time: Json | None = None
     links: Json = field(default_factory=dict)
     """Further fields of its view."""
 
@@ -134,6 +177,8 @@ class Record:
     late_end: Json | None = None
     """The result of a function that has returned after it was stopped."""
     is_undone: bool = False
+    last_undo: Record | None = None
+    """The latest retry of its undo (R153)."""
     failed_undos: list[tuple[str, str]] = field(default_factory=list)
     """Its own and those of its steps: their ids, and what a person must know."""
     needs_consent: bool = False
@@ -178,6 +223,11 @@ class Record:
     def has_succeeded(self) -> bool:
         """Whether it has ended, and with success."""
         return self.has_ended and self.outcome == "succeeded"
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether it has ended without success. A clean-up step has no result that a program could act on."""
+        return self.has_ended and self.outcome != "succeeded" and self.kind not in CLEAN_UP
 
     @property
     def is_announced(self) -> bool:
@@ -229,6 +279,13 @@ class Record:
             if not slot.job.outcome:
                 yield from slot.job.live_steps()
 
+    def take_over(self, former: Record) -> None:
+        """Continues the steps of a job that it repeats."""
+        self.slots, self.order, self.received = former.slots, former.order, former.received
+        self.requests, self.first_job = former.requests, former.first_job or former.id
+        for slot in self.slots:
+            slot.may_differ = True
+
     def steps_left_behind(self) -> EarlierSteps | None:
         """What a job that repeats this one from nothing must know."""
         return EarlierSteps(self.slots, is_complete=self.earlier is None) if self.slots else self.earlier
@@ -249,6 +306,7 @@ class Record:
     def view(self) -> Json:
         """The fields of a `JobView` that have a meaning without nodes."""
         done = self.end["outcome"]["done"] if self.has_succeeded else None
+        answered = {"answer": done, "details": self.request.get("stdin"), "received": self.event_time}
         failure = None
         if self.has_ended and self.outcome in CODES:
             failure = self.end.get("failure") if self.outcome == "failed" else None
@@ -274,7 +332,7 @@ class Record:
             "attempts": [],
             "tasks": None,
             "result": done if self.function or self.kind == "local" else None,
-            "question": self.question and {**self.question, "answer": done, "details": self.request.get("stdin")},
+            "question": self.question and {**self.question, **answered},
             "saved": self.end.get("saved"),
             "failure": failure,
             "cost": self._cost() if self.expenses else None,
@@ -286,6 +344,16 @@ class Record:
         tokens = {name: sum(expense[name] for expense in self.expenses) for name in ("input_tokens", "output_tokens")}
         counts = {"requests": len(self.expenses), "estimated_requests": 0}
         return {"amount": format(amount.normalize(), "f"), "estimated": "0", **tokens, **counts}
+
+
+def label(name: str, count: int) -> str:
+    """As `quorla job info` shows a step."""
+    return f"{name} {count + 1}" if count else name
+
+
+def is_internal(name: str) -> bool:
+    """Whether the library has made a step for itself."""
+    return name == STEP_NAME or name.startswith("quorla ")
 
 
 def invalid(message: str) -> Refused:

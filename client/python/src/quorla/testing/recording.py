@@ -11,14 +11,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Callable
 
-from quorla.defaults import STEP_NAME
 from quorla.errors import Refused
 from quorla.journal import step_key
 from quorla.payload import to_bytes
 from quorla.replay import StepPosition
 from quorla.testing.models import ModelError
-from quorla.testing.record import CLEAN_UP, Json, Record
-from quorla.testing.repeats import label
+from quorla.testing.record import CLEAN_UP, Json, Record, is_internal, label
 from quorla.values.unset import all_unmarked
 from quorla.views import ENDED
 
@@ -112,7 +110,7 @@ class Recording:
         self._replay = replay
         self._where = where
         steps = recorded.get("steps", ()) if runs else ()
-        self._unused = [step for step in steps if step["kind"] != "undo" and step["name"] != STEP_NAME]
+        self._unused = [step for step in steps if step["kind"] != "undo" and not is_internal(step["name"])]
         self._order: deque[str] = deque(recorded.get("order", "").split() if runs else ())
         self._job: Record | None = None
         self._below: list[Recording] = []
@@ -156,6 +154,10 @@ class Recording:
         if new.kind not in CLEAN_UP and not runs:
             self._replay.hold(new)
         return self._below[-1]
+
+    def has(self, name: str) -> bool:
+        """Whether the export has a step with this name."""
+        return any(step["name"] == name for step in self.recorded.get("steps", ()))
 
     def undo(self, undo: Record) -> None:
         """An undo is not compared, and nothing runs for it."""

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 from quorla.errors import Refused
 from quorla.payload import to_json
-from quorla.testing.record import EarlierSteps, Json, Record, Slot, invalid
+from quorla.testing.record import EarlierSteps, Json, Record, Slot, invalid, label
+from quorla.testing.stops import has_acted
 
 if TYPE_CHECKING:
     from quorla.testing.node import Node
@@ -27,22 +28,54 @@ def retry(node: Node, job: Record, asked: Json | None) -> Json:
         )
     if asked.get("latest"):
         raise invalid(f"retry the job {job.name}: only a whole run of a definition has a latest version")
+    _check_undo(job)
     new = Record(dict(job.request), node.now, earlier=job.steps_left_behind(), undoes=job.failed_to_undo)
     if asked.get("input") is not None:
         new.request.update(stdin=to_json(asked["input"]) if job.function else asked["input"], large_input=None)
+    slots = [] if job.parent else job.slots
+    first = len(slots) if asked.get("from") is None else _number_of(slots, asked["from"])
     if not job.parent:
-        if any(other.slots is job.slots and not other.has_ended for other in node.jobs.values()):
-            raise invalid(f"retry the job {job.name}: another retry of it has not ended")
-        new.slots, new.order, new.earlier = job.slots, job.order, job.earlier
-        new.received = job.received
-    first = len(new.slots) if asked.get("from") is None else _number_of(new.slots, asked["from"])
-    if first < len(new.slots) and not new.slots[first].is_void:
-        new.order = new.order[: new.slots[first].order_length]
-    for number, slot in enumerate(new.slots):
-        slot.may_differ = True
-        slot.is_void |= number >= first
+        _check_take_over(node, job, slots[:first] if new.stdin != job.stdin else [])
+        new.take_over(job)
+        new.earlier = job.earlier
+    if first < len(slots):
+        new.order = new.order if slots[first].is_void else new.order[: slots[first].order_length]
+        new.requests[:] = [request for request in new.requests if request.position <= first]
+    for slot in slots[first:]:
+        slot.is_void = True
+    if new.undoes:
+        new.undoes.last_undo = new
+    # R152
+    new.budgeted = job.budgeted
+    new.request.update({"budget": asked["budget"]} if asked.get("budget") else {})
+    new.reruns_before = node.fence + 1 if asked.get("rerun_failures") else 0
     new.links["retry_of"] = job.id
     return {"job_id": node.accept(new, is_repeat=True).id, "existing": False}
+
+
+def _check_take_over(node: Node, job: Record, kept: list[Slot]) -> None:
+    """`kept` are the steps that a retry with another input keeps. R152: one job never has effects of two inputs."""
+    if any(other.slots is job.slots and not other.has_ended for other in node.jobs.values()):
+        raise invalid(f"retry the job {job.name}: another retry of it has not ended")
+    if any(slot.job.last_undo and not slot.job.last_undo.has_ended for slot in job.slots):
+        raise invalid(f"retry the job {job.name}: the retry of one of its undos has not ended")
+    if slot := next(filter(has_acted, kept), None):
+        step = label(slot.name, slot.count)
+        raise invalid(
+            f"retry the job {job.name}: the step {step} has run with the old input, and the retry would keep that; "
+            f"run it again with --from '{step}', or submit a new job"
+        )
+
+
+def _check_undo(job: Record) -> None:
+    """R153: an undo takes effect once."""
+    step, latest = job.undoes, job.undoes and job.undoes.last_undo
+    if step and step.is_undone:
+        raise invalid(f"retry the job {job.name}: its step is undone already, and an undo takes effect only once")
+    if latest and latest is not job:
+        raise invalid(f"retry the job {job.name}: this undo was retried as job {latest.id}; retry that one")
+    if step and not job.failed_to_undo:
+        raise invalid(f"retry the job {job.name}: this undo has nothing to undo")
 
 
 def recall(new: Record, former: Slot | None, *, is_afresh: bool) -> None:
@@ -81,8 +114,3 @@ def _number_of(slots: list[Slot], text: str) -> int:
 def _is_named(slot: Slot, text: str) -> bool:
     named = re.fullmatch(rf"{re.escape(slot.name)}\?*(?: #?(\d+))?", text)
     return named is not None and slot.count >= 0 and int(named[1] or 1) == slot.count + 1
-
-
-def label(name: str, count: int) -> str:
-    """As `quorla job info` shows a step."""
-    return f"{name} {count + 1}" if count else name

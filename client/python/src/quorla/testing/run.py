@@ -8,16 +8,17 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Callable
 
 from quorla import jobs
+from quorla.amounts import Amount
 from quorla.async_client import AsyncClient
 from quorla.client import Client
-from quorla.defaults import STEP_NAME
 from quorla.errors import Failure, JobNotSucceeded
 from quorla.events import EventKey
 from quorla.files import FileMethods, Store
 from quorla.files.large import read_result
 from quorla.offer import Called, Offer, offer_called
 from quorla.payload import to_bytes
-from quorla.testing.record import CLEAN_UP
+from quorla.replay import STOP
+from quorla.testing.record import CLEAN_UP, is_internal
 from quorla.values import loads, recorded
 from quorla.views import ENDED, Attempt, Output
 
@@ -98,6 +99,11 @@ class Run:
         return JobNotSucceeded(view).failure if view["failure"] else None
 
     @property
+    def stop(self) -> Run | None:
+        """The open question, if it or one of its steps has stopped because its function has left its record."""
+        return next((run for run in self._live() if run._view()["name"].startswith(STOP)), None)
+
+    @property
     def cost(self) -> Decimal:
         """What it has spent so far, with its steps."""
         return Decimal((self._view().get("cost") or {"amount": 0})["amount"])
@@ -135,7 +141,7 @@ class Run:
         steps = [
             Run(self._cluster, step["job"]["id"], step["kind"])
             for step in self._listed()
-            if step["job"]["name"] != STEP_NAME
+            if not is_internal(step["job"]["name"])
         ]
         clean_up = [step for step in reversed(steps) if step._kind in CLEAN_UP and step._has_started()]
         return [step for step in steps if step._kind not in CLEAN_UP] + clean_up
@@ -173,11 +179,19 @@ class Run:
         self._client.cancel(self.id)
         self._cluster._settle()
 
-    def retry(self, *, from_step: str | None = None, value: Any = None) -> Run:
+    def retry(
+        self,
+        *,
+        from_step: str | None = None,
+        value: Any = None,
+        rerun_failures: bool = False,
+        budget: Amount | None = None,
+    ) -> Run:
         """Runs it again as a new job, which takes over its steps, and does not wait for the end. `from_step` and the
-        steps after it run again. `value` replaces the input.
+        steps after it run again. The options are those of `Client.retry`.
         """
-        run = Run(self._cluster, self._client.retry(self.wait().id, from_step=from_step, value=value))
+        options: Any = {"from_step": from_step, "value": value, "rerun_failures": rerun_failures, "budget": budget}
+        run = Run(self._cluster, self._client.retry(self.wait().id, **options))
         self._cluster._settle()
         return run
 

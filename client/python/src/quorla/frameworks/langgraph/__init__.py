@@ -52,7 +52,7 @@ def _wrap(owner: type, name: str, wrapper: Callable[..., Any]) -> None:
 
 register_configure_hook(_current, inheritable=True)
 _wrap(Pregel, "stream", _graphs.stream)
-_wrap(Pregel, "astream", _graphs.stream)
+_wrap(Pregel, "astream", _graphs.astream)
 for _name in ("get_state", "get_state_history", "bulk_update_state"):
     _wrap(Pregel, _name, _graphs.use_state)
     _wrap(Pregel, f"a{_name}", _graphs.use_state)

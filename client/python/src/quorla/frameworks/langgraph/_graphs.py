@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import copy
+from collections.abc import AsyncIterator
+from contextlib import aclosing
 from typing import Any, Callable
 
 from langchain_core.runnables import Runnable, RunnableConfig, ensure_config
@@ -15,13 +17,35 @@ from quorla.frameworks.langgraph import _checkpoints, _tasks
 from quorla.frameworks.langgraph._interrupts import Answers
 from quorla.frameworks.langgraph._models import CountingRun
 
+STEP_NAME = "quorla graph"
+
 
 def stream(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any) -> Any:
-    """All ways to run a graph end here."""
+    """All blocking ways to run a graph end here."""
+    at = _name(run, graph, arguments, keywords)
+    own = _copy(run, graph, at if _tasks.position.get() else run.keep(STEP_NAME, at), keywords)
+    return method(own, *arguments, **keywords)
+
+
+async def astream(
+    run: CountingRun, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any
+) -> AsyncIterator[Any]:
+    """All other ways end here."""
+    at = _name(run, graph, arguments, keywords)
+    own = _copy(run, graph, at if _tasks.position.get() else await run.async_keep(STEP_NAME, at), keywords)
+    async with aclosing(method(own, *arguments, **keywords)) as chunks:
+        async for chunk in chunks:
+            yield chunk
+
+
+def _name(run: CountingRun, graph: Any, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> str:
+    """An inner graph is known by the code that runs it, and an outer one by its input in the first attempt."""
     given = arguments[0] if arguments else keywords.get("input")
     _check_breakpoints(run, graph, given, keywords)
-    # An inner graph is known by the code that runs it, and an outer one by its input.
-    at = run.unique("graph", _tasks.position.get() or given)
+    return run.unique("graph", _tasks.position.get() or given)
+
+
+def _copy(run: CountingRun, graph: Any, at: str, keywords: dict[str, Any]) -> Any:
     own = copy.copy(graph)
     own.nodes = {
         name: node if node.bound is DEFAULT_BOUND else node.copy({"bound": _Asking(run, node.bound, at)})
@@ -32,7 +56,7 @@ def stream(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments:
         # Otherwise it depends on timing which checkpoint a node reads.
         if not (keywords.get("durability") or "checkpoint_during" in keywords):
             keywords["durability"] = "sync"
-    return method(own, *arguments, **keywords)
+    return own
 
 
 def use_state(run: CountingRun, method: Callable[..., Any], graph: Any, *arguments: Any, **keywords: Any) -> Any:

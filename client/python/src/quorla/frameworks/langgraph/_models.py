@@ -8,12 +8,13 @@ from importlib.util import find_spec
 from typing import Any, Callable
 
 from langchain_core.callbacks import BaseCallbackHandler
+from langchain_core.runnables import ensure_config
 
 from quorla.context import within_step
 from quorla.frameworks._run import Run, foreign_model
+from quorla.models import CLIENTS, ROUTES, TURN, wrap_clients
+from quorla.replay import digest
 
-_CLIENTS = {"openai": ("OpenAI", "AsyncOpenAI"), "anthropic": ("Anthropic", "AsyncAnthropic")}
-_ROUTES = ("/chat/completions", "/responses", "/embeddings", "/v1/messages", "/v1/messages/count_tokens")
 _KEPT_HEADERS = ("anthropic-beta", "openai-beta", "quorla-labels")
 """Other headers of a client may have keys."""
 
@@ -53,7 +54,10 @@ class CountingRun(Run, BaseCallbackHandler):
 
 def client_classes() -> list[type]:
     """Those of the packages that are installed."""
-    found = {importlib.import_module(package): names for package, names in _CLIENTS.items() if find_spec(package)}
+    # The wrapper for steps must be the inner one, which gets the job's client.
+    for package in CLIENTS:
+        wrap_clients(package)
+    found = {importlib.import_module(package): names for package, names in CLIENTS.items() if find_spec(package)}
     return [getattr(module, name) for module, names in found.items() for name in names]
 
 
@@ -62,8 +66,9 @@ def request(
 ) -> Any:
     """Lets the job's client make the request, with the patience of the one that was asked."""
     options = more.get("options") or given[1]
-    if options.method.lower() == "post" and options.url.partition("?")[0] in _ROUTES:
+    if options.method.lower() == "post" and options.url.partition("?")[0] in ROUTES:
         run.count_request()
         headers = {name: value for name, value in client.default_headers.items() if name.lower() in _KEPT_HEADERS}
+        headers[TURN] = digest(str(ensure_config()["metadata"].get("langgraph_node")))[:8]
         client = run.client(kind).copy(timeout=client.timeout, max_retries=client.max_retries, default_headers=headers)
     return method(client, *given, **more)

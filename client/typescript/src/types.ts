@@ -331,17 +331,20 @@ export type BulkCancel = {
 export type BulkRetry = {
   /** Only says which jobs would be retried. */
   dry_run?: boolean;
+  /** Whether steps run again whose failures their jobs have acted on. */
+  rerun_failures?: boolean;
 };
 
 /** A call of a function: one attempt of a job. */
 export type Call = {
-  context?: Record<string, string>;
   /** For a task of an array: its index. */
   array_index?: number | null;
   /** 1 for the job's first attempt. */
   attempt: number;
   /** Set if the job has waited for these steps, and continues: its earlier output still counts, and must not be written again. */
   awaited?: Array<JobId>;
+  /** The context that the job was submitted with, or has inherited as a step. */
+  context?: Record<string, string>;
   /** When its time is up, in milliseconds since 1970. */
   deadline_ms?: number | null;
   /** The attempt's fencing token, higher than that of any earlier attempt. Pass it to the systems that the call changes. */
@@ -376,7 +379,6 @@ export type Call = {
 
 /** How one call ended. */
 export type CallEnd = {
-  progress?: Progress | null;
   /** Whether the function continues as a new job. The result is then the input of that job. */
   continues?: boolean;
   /** More about its failure, and whether to try again. */
@@ -387,6 +389,8 @@ export type CallEnd = {
   job: JobId;
   /** Its outcome. */
   outcome: CallOutcome;
+  /** The last progress that the call has reported, even if that was sent before. A separate report may come too late. */
+  progress?: Progress | null;
   /** The file sets that the call has left behind. */
   saved?: Saved | null;
   /** The new state for the call's key. It is stored only if the call succeeds. `None` keeps the old state. Together with the result at most what the call's `value_limits` allow. */
@@ -613,6 +617,8 @@ export type Day = string;
 export type Definition = {
   /** For a service: the tokens of its instances may answer the questions that programs of its team ask. Default: false. */
   answers_questions?: boolean;
+  /** The overlays that it was made with, as `quorla apply --overlay` records them. A version that lacks one of them is refused. Default: none. */
+  applied_overlays?: Array<string>;
   /** For a service: the number of running instances never exceeds the wanted number, even during an update or an outage. Default: false. */
   exclusive?: boolean;
   /** For a service: when an instance is ready. */
@@ -750,6 +756,8 @@ export type DefinitionView = {
   applied_by: string;
   /** When it was applied. */
   applied_ms: number;
+  /** The service whose workers declare it, if it is the schedule of a function. */
+  declared_by?: string | null;
   /** Its content. */
   definition: Definition;
   /** For a service: the first 100 definitions whose `needs` name it, or a function that nothing else offers. */
@@ -766,6 +774,20 @@ export type DefinitionView = {
 export type Descriptions = {
   /** At most 100. */
   functions: Array<FunctionDescription>;
+};
+
+/** What a person needs to act on a failure. */
+export type Diagnosis = {
+  /** The command line that repeats the work, if it can be repeated. */
+  command?: string | null;
+  /** The due time of its run, in the time zone of the schedule, as in RFC 3339. */
+  due?: string | null;
+  /** The last line of its standard error, the error of its function, or else the reason for its end. */
+  error?: string | null;
+  /** If that is a task: its item, or its index. */
+  item?: string | null;
+  /** Where the failure began: the job itself, or the first of its steps or tasks that has failed. */
+  job: JobId;
 };
 
 /** Options for draining a node. */
@@ -1190,7 +1212,6 @@ export type Function = {
 
 /** Settings for the calls of a function. A call's own setting wins. */
 export type FunctionDefaults = {
-  unique?: boolean | null;
   /** The most that one call may spend, with its steps. */
   budget?: Budget | null;
   /** Caches the results of calls without a key, for this many milliseconds. */
@@ -1211,6 +1232,8 @@ export type FunctionDefaults = {
   retry?: RetryPolicy | null;
   /** How long a call may wait and run. */
   timeouts?: Timeouts | null;
+  /** Drops a call while an equal one waits or runs. */
+  unique?: boolean;
 };
 
 /** What a worker says about one of its functions. */
@@ -1225,7 +1248,7 @@ export type FunctionDescription = {
   name: string;
   /** The JSON Schema of its result; at most 32 KiB. */
   result_schema?: unknown;
-  /** A hash of its source code; at most 128 bytes. */
+  /** A hash of its source and of all code that it can call; at most 128 bytes. */
   source?: string | null;
   /** Its version. The schemas of a version can't change. */
   version?: string | null;
@@ -1468,6 +1491,8 @@ export type JobExplanation = {
   ahead?: JobsAhead | null;
   /** Its timeouts that are running. */
   deadlines: Array<JobDeadline>;
+  /** For a job that has failed or exceeded its deadline: where and why, and how to repeat it. */
+  diagnosis?: Diagnosis | null;
   /** The job, its attempts included. */
   job: JobView;
   /** For a queued job that fits nowhere now: every node by name, with the reason. */
@@ -1508,12 +1533,12 @@ export type JobFailure = {
 
 /** A file set in the directory of a job. */
 export type JobFiles = {
+  /** Whether `job:ID` may be a job that has not succeeded, or an array of which only some tasks have. Otherwise the job that gets these files fails at its start. */
+  partial?: boolean;
   /** The set. */
   set: FilesRef;
   /** The subdirectory that it is put into. Default: the job's directory itself. */
   under?: string | null;
-  /** Whether `job:ID` may be a job that has not succeeded, or an array of which only some tasks have. */
-  partial?: boolean;
 };
 
 /** A job with its events, oldest first. */
@@ -1551,8 +1576,6 @@ export type JobPhase = "waiting" | "closing" | "asked" | "sleeping" | "blocked" 
 
 /** A job to be submitted: a command, or a function of a worker. All other fields have defaults. */
 export type JobRequest = {
-  context?: Record<string, string>;
-  unique?: boolean | null;
   /** Jobs and arrays that must end before it starts, at most 100. If one ends in another way, this job is skipped: its state becomes `cancelled`, and its `phase` says `skipped`. Default: none. */
   after?: Array<After>;
   /** With the network `cluster` or a list of hosts: the functions that it may call as steps. Default: none. */
@@ -1567,6 +1590,8 @@ export type JobRequest = {
   command?: Array<string>;
   /** Which nodes may run it, by their labels; all must hold. Default: any node. */
   constraints?: Array<Constraint>;
+  /** Texts that its function and its steps get beside the input, such as the id of a request; at most 8 KiB. They don't make two jobs or steps differ. Default: none. */
+  context?: Record<string, string>;
   /** Counted resources that it takes while it runs, such as `{"gpu": 1}`. Default: none. */
   counted_resources?: CountedResources;
   /** Debounces it: it waits this many milliseconds, and is cancelled if a debounced job with the same queue, name and `key` arrives before it has started. Default: none. */
@@ -1581,6 +1606,8 @@ export type JobRequest = {
   function?: Function | null;
   /** Submitting the same key and content again returns the same job. The same key with other content is a conflict. Default: none. */
   idempotency_key?: string | null;
+  /** In a definition: it is not told the due time or the event that has started its run. Runs for other days or events can then share its cached result. Default: false. */
+  ignore_trigger?: boolean;
   /** The image whose files it sees in place of the node's. Implies a sandbox. Default: none. */
   image?: ImageRef | null;
   /** File sets that its input refers to. The cluster keeps them as long as the job. Default: none. */
@@ -1647,14 +1674,14 @@ export type JobRequest = {
   traceparent?: Traceparent | null;
   /** Makes it a session: it runs with a terminal that people attach to. Default: none. */
   tty?: Tty | null;
+  /** While an equal job waits or runs, no job is created, and the caller gets that one. Equal jobs have the same queue, name, function and `key`; without a key, also the same command and input. Default: that of the function, or false. */
+  unique?: boolean | null;
   /** An existing directory on the node, never created or deleted. Default: a fresh one, removed afterwards. */
   working_directory?: string | null;
   /** A named file set. The job starts in its newest version, or in `files` if there is none, and saves its directory as the next version, however it ends. Jobs of one workspace run one at a time. Default: none. */
   workspace?: string | null;
-  /** What `files` do if its workspace exists. */
-  workspace_files?: "update" | "initial" | null;
-  /** In a definition: it is not told the due time or the event that has started its run. */
-  ignore_trigger?: boolean;
+  /** What `files` do if its workspace exists. `update` lays those over it that have changed since files were last given; `initial` leaves it as it is. Default: files that differ from those last given are refused. */
+  workspace_files?: WorkspaceFiles | null;
 };
 
 /** The state of a job. The last four states are final. */
@@ -1704,8 +1731,6 @@ export type JobSummary = {
 
 /** The settings of a job, apart from its command, queue and priority. Of its standard input, only the size is shown. */
 export type JobTerms = {
-  context?: Record<string, string>;
-  unique?: boolean;
   /** Jobs and arrays that must end before it starts. */
   after?: Array<After>;
   /** With the network `cluster` or a list of hosts: the functions that it may call as steps. */
@@ -1718,6 +1743,8 @@ export type JobTerms = {
   cache_ms?: number | null;
   /** The constraints on its node, including those that its limits imply. */
   constraints: Array<Constraint>;
+  /** The texts that its function and its steps get beside the input. */
+  context?: Record<string, string>;
   /** Counted resources that it takes while it runs. */
   counted_resources?: CountedResources;
   /** For how many milliseconds it is debounced. */
@@ -1726,6 +1753,8 @@ export type JobTerms = {
   env: Record<string, string>;
   /** File sets that are copied into its directory. If several have the same path, the last one wins. */
   files?: Array<JobFiles>;
+  /** Whether it is not told the due time or the event of its run. */
+  ignore_trigger?: boolean;
   /** The image that it runs in, with the digest that its name had when the job was accepted. */
   image?: ImageRef | null;
   /** File sets that its input refers to. The cluster keeps them as long as the job. */
@@ -1782,10 +1811,14 @@ export type JobTerms = {
   timeouts: Timeouts;
   /** Its terminal, if it is a session. */
   tty?: Tty | null;
+  /** Whether calls that are equal to it are dropped while it waits or runs. */
+  unique?: boolean;
   /** The directory on the node; none: a fresh one. */
   working_directory?: string | null;
   /** The named file set in which it starts, and which it saves. */
   workspace?: string | null;
+  /** What its files do if its workspace exists. */
+  workspace_files?: WorkspaceFiles | null;
 };
 
 /** A job's timeouts, as a submitter names them. */
@@ -1819,7 +1852,6 @@ export type JobValue = {
 
 /** A job in full. */
 export type JobView = {
-  progress?: Progress | null;
   /** The latest attempts, oldest first. */
   attempts: Array<AttemptView>;
   /** How many attempts it had. */
@@ -1842,16 +1874,16 @@ export type JobView = {
   failure?: JobFailure | null;
   /** The function that it calls. `command` then has the function's name. */
   function?: Function | null;
+  /** Whether its agent got a recorded answer of a model, although the instructions or the tools had changed. */
+  has_reused_turns?: boolean;
   /** Its id. */
   id: JobId;
+  /** Failed steps that it has acted on, and that a retry does not run again. Set where a job without success is looked up. */
+  kept_failures?: Array<string>;
   /** The user's labels. */
   labels: Record<string, string>;
   /** Recorded steps that its last attempt has not requested. Set where a job is looked up. */
   left_out_steps?: Array<string>;
-  /** Failed steps that it has acted on, and that a retry does not run again. */
-  kept_failures?: Array<string>;
-  /** Whether its agent got a recorded answer of a model, although the instructions or the tools had changed. */
-  has_reused_turns?: boolean;
   /** The parts of its latest attempt that contained a secret, and were changed by masking. */
   masked?: Array<MaskedPart>;
   /** Its name. */
@@ -1868,6 +1900,8 @@ export type JobView = {
   phase?: JobPhase | null;
   /** Its priority. */
   priority: number;
+  /** For a call: the progress that it has reported last, in any of its listed attempts. It stays after the end. */
+  progress?: Progress | null;
   /** Set if it is a question. */
   question?: QuestionView | null;
   /** Its queue. */
@@ -2327,6 +2361,8 @@ export type NewOrder = {
   cancel?: Array<JobId>;
   /** The fence of the attempt. */
   fence: bigint;
+  /** The jobs of up to 32 steps whose failures the program has acted on, so that they don't run again. */
+  keep?: Array<JobId>;
   /** The length of the order before this text. What is there already is not appended again. */
   offset: number;
   /** Has no effect: the order is always recorded. */
@@ -2351,13 +2387,13 @@ export type NewStep = {
   count?: number;
   /** The fence of the attempt. */
   fence: bigint;
-  /** Any text of up to 64 bytes by which the program recognises this request among the recorded steps. */
+  /** Any text of up to 64 bytes by which the program recognises this request among the recorded steps. What follows an `@` stands for the program's code. */
   fingerprint?: string | null;
   /** The job whose directory, user, variables and constraints a command has, unless it names its own. Default: the job that requests the step. */
   inherits?: JobId | null;
   /** The job that the step runs. Its name is the step's name. */
   job: JobRequest;
-  /** Whether the program uses a failure of the step as its result, so that the step must not run again in a later attempt. */
+  /** Whether a failure of the step is kept once any task of the program has started another effect. */
   keeps_failure?: boolean;
   /** Set if the step is a question. Then its text is the command, and nothing runs. */
   question?: Question | null;
@@ -2367,6 +2403,16 @@ export type NewStep = {
   undo?: JobRequest | null;
   /** `end` or `failure`: the step is only recorded now, and runs when its job ends in that way. */
   when?: When | null;
+};
+
+/** An effect that a program is about to start, and that no earlier attempt has recorded. */
+export type NextEffect = {
+  /** Whether it is a request to a model. */
+  asks_model?: boolean;
+  /** The fingerprint that its request will have. */
+  fingerprint?: string | null;
+  /** The name of its step. */
+  name: string;
 };
 
 /** One node in full. */
@@ -2568,7 +2614,6 @@ export type OldVersion = {
 
 /** Register a worker. Repeating it with the same id changes nothing. */
 export type OpenWorker = {
-  schedules?: Record<string, Schedule>;
   /** The functions that it offers; at most 1000. Of several versions of one, the newest is last. */
   functions: Array<Function>;
   /** Its labels, which the constraints of jobs are matched against. */
@@ -2577,6 +2622,8 @@ export type OpenWorker = {
   name: string;
   /** Whether it understands `files` and `large_input` of a call. Only such workers get these calls. */
   reads_files?: boolean;
+  /** The schedules of its functions, by name. They take effect only if the worker is an instance of a service, and last while its version is deployed. */
+  schedules?: Record<string, Schedule>;
   /** Calls that it takes at once, at most 160. */
   slots: number;
   /** A hash of the code of each function that has no version, by name; each at most 128 bytes. Cached results belong to it, and those of a function that is missing here are not cached. Without this field, the `source` of the descriptions counts. */
@@ -2601,6 +2648,8 @@ export type Origin = {
   definition: string;
   /** For a run that an event has started: the key of that event. */
   event_key?: string | null;
+  /** For a run that a published event has started: the number of that event. */
+  event_number?: number | null;
   /** For a step that runs after a failure, or at every end: the steps before it that have failed. */
   failed_steps?: Array<string>;
   /** The parameters of the run. */
@@ -2802,8 +2851,6 @@ export type QuestionAnswered = {
 
 /** A job that is a question. */
 export type QuestionView = {
-  /** The event that has answered it. */
-  received?: ReceivedEvent | null;
   /** The answer, if there is one. */
   answer?: string | null;
   /** Who gave it: a name, or the fingerprint of a key. None if it is the default answer. */
@@ -2818,6 +2865,8 @@ export type QuestionView = {
   event?: EventTopic | null;
   /** The default answer, which is used when the question expires. */
   otherwise?: string | null;
+  /** The event that has answered it. */
+  received?: ReceivedEvent | null;
   /** When the question expires. */
   until_ms?: number | null;
 };
@@ -2918,12 +2967,16 @@ export type Reason = {
   reason?: string | null;
 };
 
+/** When the event that a step has got was published. In a race, the earlier event wins. */
+export type ReceivedEvent = {
+  /** The time, in milliseconds since 1970. */
+  at_ms: number;
+  /** Its number among the events of its team. */
+  number: number;
+};
+
 /** A step that was requested before. */
 export type RecordedStep = {
-  /** Whether it was undone, or a person has asked to repeat it. It runs afresh when it is requested. */
-  is_void?: boolean;
-  /** The event that it has received. */
-  received?: ReceivedEvent | null;
   /** How many steps of this name came before. */
   count: number;
   /** When it ended, in milliseconds since 1970. */
@@ -2934,6 +2987,8 @@ export type RecordedStep = {
   fingerprint?: string | null;
   /** Its input, if that was asked for, and is not a file set. */
   input?: Payload | null;
+  /** Whether it was undone, or a person has asked to repeat it. It runs afresh when it is requested. */
+  is_void?: boolean;
   /** Its job. */
   job: JobId;
   /** Its name. */
@@ -2942,6 +2997,8 @@ export type RecordedStep = {
   number: number;
   /** All of its standard output, if it has a fingerprint and has succeeded. */
   output?: Payload | null;
+  /** The event that it has received. */
+  received?: ReceivedEvent | null;
   /** The fingerprint of its request, even if the step must be requested anyway. */
   requested?: string | null;
   /** Its job, if it has a fingerprint, has not failed, and `with_views` was set. */
@@ -2976,7 +3033,7 @@ export type RejectionReason = "down" | "draining" | "stopping" | "label_differs"
 /** Recorded steps, in the order in which they were first requested. */
 export type ReplayPage = {
   /** The job that has begun these steps: this one, or the first one that it retries. */
-  first_job?: string | null;
+  first_job?: JobId | null;
   /** The number of the next one, if there may be more. */
   next?: number | null;
   /** On the first page: the order that the program has recorded. Null if its steps began before nodes kept one. */
@@ -3028,10 +3085,18 @@ export type RequestRate = {
 
 /** How a retry differs from the job that it repeats. */
 export type Rerun = {
+  /** Another budget. What the job has spent counts toward it. */
+  budget?: Budget | null;
   /** A step that runs again even if it has succeeded, as do all steps that wait for it. */
   from?: string | null;
-  /** Another input for everything that runs again. */
+  /** Start it even if the jobs in its `after` have not ended in the required way. */
+  ignore_after?: boolean | null;
+  /** Another input. It is refused if a step that has had an effect with the old one would be kept. */
   input?: unknown;
+  /** For a run: use the current version of its definition, with the run's due time, parameters and input. */
+  latest?: boolean | null;
+  /** Run steps again whose failures the job has acted on. */
+  rerun_failures?: boolean | null;
 };
 
 /** The resources that a running attempt reserves on its node. */
@@ -3054,6 +3119,29 @@ export type ResultTest = {
   not_equals: string;
 } | {
   contains: string;
+};
+
+/** A queue or definition that names a retention. */
+export type Retainer = {
+  /** False for a queue. */
+  is_definition: boolean;
+  /** Its name. */
+  name: string;
+};
+
+/** A limit of what the cluster keeps of ended jobs. */
+export type RetentionLimit = "jobs" | "jobs_bytes" | "arrays" | "tasks" | "arrays_bytes" | "files_bytes" | "file_sets";
+
+/** A team's share of one limit, for the ended jobs whose queue or definition names a retention. */
+export type RetentionShare = {
+  /** The limit. */
+  limit: RetentionLimit;
+  /** From this amount on, new jobs of this kind are refused. */
+  max: number;
+  /** The queues and definitions that keep most, the largest first. */
+  retainers: Array<Retainer>;
+  /** How much of it these jobs take. */
+  used: number;
 };
 
 /** When failed attempts are retried. */
@@ -3415,7 +3503,7 @@ export type Shortage = {
 export type Shortfall = {
   /** The index of the first such task. */
   first_with_warnings: number;
-  /** How many of them have not succeeded in this array, so that their files are missing. 1 for a single job that has not succeeded. */
+  /** How many of them have not succeeded, or belong to an earlier array that has expired. 1 for a single job that has not succeeded. */
   not_succeeded: number;
   /** The number of the array's tasks, with those that a retry has not repeated. 0 for a single job. */
   tasks: number;
@@ -3434,7 +3522,7 @@ export type SilentNode = {
 };
 
 /** Why a trigger started no run. */
-export type SkipReason = "missed" | "run_is_waiting" | "cluster_is_full" | "paused" | "body_is_too_large" | "changed" | "quota_is_used" | "signature_is_wrong" | "publisher_is_limited" | "body_is_unfit";
+export type SkipReason = "missed" | "run_is_waiting" | "cluster_is_full" | "paused" | "body_is_too_large" | "changed" | "quota_is_used" | "signature_is_wrong" | "publisher_is_limited" | "body_is_unfit" | "equal_job_is_live";
 
 /** The result of recording a job's expense. */
 export type Spent = {
@@ -3531,10 +3619,10 @@ export type StepsAwaited = {
 
 /** Recorded steps that an attempt has not requested. */
 export type StepsLeftOut = {
-  /** Set if the effect must not start. The program waits for this question, and then asks again. */
-  stop?: string | null;
   /** Their names, such as `pay`, or `pay #2` for the second one of that name; at most 100. */
   left_out: Array<string>;
+  /** Set if the effect must not start. The program waits for this question, and then asks again. */
+  stop?: JobId | null;
 };
 
 /** How much the cluster stores, and whether all copies are there. */
@@ -3569,11 +3657,13 @@ export type Stuck = {
 
 /** Jobs of one queue that are stuck for the same reason. */
 export type StuckGroup = {
+  /** For `run_failed` and `runs_are_skipped`: the command line that makes up for the run, if there is one. */
+  command?: string | null;
   /** One of the oldest of them. */
   job?: JobId | null;
   /** How many jobs; each task of an array counts as one. */
   jobs: number;
-  /** The name of that job; for `no_worker`, of the function. */
+  /** The name of that job; for `no_worker` and `does_not_stop`, of the function. */
   name?: string | null;
   /** For `queue_is_paused` and `job_is_paused`: who paused the queue or that job. */
   paused?: PauseView | null;
@@ -3592,13 +3682,13 @@ export type StuckGroup = {
 };
 
 /** Why jobs are stuck. */
-export type StuckReason = "queue_is_paused" | "job_is_paused" | "no_node" | "no_worker" | "run_failed" | "runs_are_skipped" | "keeps_restarting" | "stalls_at_memory_limit" | "instances_keep_failing" | "undo_failed";
+export type StuckReason = "queue_is_paused" | "job_is_paused" | "no_node" | "no_worker" | "run_failed" | "runs_are_skipped" | "keeps_restarting" | "stalls_at_memory_limit" | "instances_keep_failing" | "undo_failed" | "does_not_stop" | "breaker_has_tripped";
 
 /** A job is accepted: on fsynced disk on a majority. */
 export type Submitted = {
-  /** Whether an idempotency key led to a job that was accepted before under another id. */
+  /** Whether an idempotency key or `unique` led to a job that was accepted before under another id. */
   existing: boolean;
-  /** The job's id. It differs from the requested id if the idempotency key was already in use. */
+  /** The job's id. It differs from the requested id if `existing` is set. */
   job_id: JobId;
 };
 
@@ -3710,6 +3800,8 @@ export type TeamView = {
   name: string;
   /** Its number, from which nodes derive the user of its processes. No other team ever has it. */
   number: number;
+  /** The limits of which its jobs with a retention take nearly all that the team may keep, or more. */
+  retention?: Array<RetentionShare>;
   /** Its jobs and tasks that run. */
   running: number;
   /** What an administrator of the cluster has set. */
@@ -3811,6 +3903,8 @@ export type Tty = {
 
 /** The fetched steps that the current attempt of a job has not used. */
 export type Unused = {
+  /** Set if all tasks have replayed as far as they can, and one is about to start this effect. */
+  before?: NextEffect | null;
   /** The fence of the attempt. */
   fence: bigint;
   /** Their numbers. */
@@ -3833,9 +3927,9 @@ export type UpdatePolicy = {
   drain_ms?: number;
   /** Milliseconds for which such an instance keeps its WebSockets and its responses without a length, once nothing else is open. Default: 3,000 with `stop_first` or `exclusive`, where its replacement waits for it; otherwise as `drain_ms`. */
   drain_streams_ms?: number | null;
-  /** Milliseconds for which calls that have begun can continue on the old code. Default: 3,600,000. */
+  /** Milliseconds for which calls that have begun can continue on the old code. Default: until they end. */
   keep_ms?: number;
-  /** Whether a job that has begun stays with its version until it ends, in place of `keep_ms`. Files say `keep = "until-done"`. Default: false. */
+  /** Whether a job that has begun stays with its version until it ends, in place of `keep_ms`. Files say `keep = "until-done"`. Files and HTTP requests get it unless they have `keep_ms`, `stop_first` or `exclusive`. */
   keep_until_done?: boolean;
   /** Whether the service is updated when one of its named file sets, its image or one of its secrets changes. Default: false. */
   on_change?: boolean;
@@ -3967,6 +4061,9 @@ export type WorkerView = {
   team?: string | null;
 };
 
+/** What the `files` of a job do if its workspace exists. */
+export type WorkspaceFiles = "update" | "initial";
+
 /** A version of a workspace. */
 export type WorkspaceVersion = {
   /** Its content. */
@@ -3979,17 +4076,4 @@ export type WorkspaceVersion = {
 export type Written = {
   /** The writes, in order. */
   writes: Array<CallWrite>;
-};
-
-/** An effect that a program is about to start, and that no earlier attempt has recorded. */
-export type NextEffect = {
-  name: string;
-  fingerprint?: string | null;
-  asks_model?: boolean;
-};
-
-/** When the event that a step has got was published. In a race, the earlier event wins. */
-export type ReceivedEvent = {
-  at_ms: number;
-  number: number;
 };

@@ -20,25 +20,25 @@ impl World {
         let mut world = Self::new(Retention { jobs_max, ..Retention::default() });
         // This command raises the ledger to the version that has promises.
         world.apply(&HistoryCommand::NotePromises(Promises::default()).into());
-        let request = world.next_request();
+        let request = world.later_request();
         let retention = Some(Millis(86_400_000));
         let retain = HistoryCommand::RetainQueue { request, queue: "kept".to_owned(), retention };
         assert_eq!(world.apply(&retain.into()), Reply::QueueLimitsSet);
         world
     }
 
-    fn next_request(&mut self) -> Request {
+    fn later_request(&mut self) -> Request {
         self.now = self.now.after(Millis(1));
         let id = JobId::from_parts(self.now.0, 1);
         Request { principal: Principal([0; 32]), id, key: None, team: TeamId::DEFAULT, trace: None }
     }
 
     fn ended_in(&mut self, queue: &str) -> JobId {
-        let request = self.next_request();
+        let request = self.later_request();
         let job = request.id;
         let spec = JobSpec { queue: queue.to_owned(), ..spec(None) };
         assert_eq!(self.apply(&Command::Submit(Submit { request, spec, seed: 0 })), Reply::Submitted { job });
-        let request = self.next_request();
+        let request = self.later_request();
         self.apply(&Command::Cancel { request, job, reason: None });
         job
     }

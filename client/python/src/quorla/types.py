@@ -14,8 +14,6 @@ from quorla.payload import Payload
 class JobView(TypedDict):
     """A job in full."""
 
-    progress: Progress | None
-    """The last progress that it has reported."""
     attempts: list[AttemptView]
     """The latest attempts, oldest first."""
     attempts_total: int
@@ -38,8 +36,14 @@ class JobView(TypedDict):
     """Why it has ended without success, or why it backs off."""
     function: Function | None
     """The function that it calls. `command` then has the function's name."""
+    has_reused_turns: bool
+    """Whether its agent got a recorded answer of a model, although the instructions or the tools had changed."""
     id: str
     """Its id."""
+    kept_failures: list[str]
+    """Failed steps that it has acted on, and that a retry does not run again. Set where a job without success is
+    looked up.
+    """
     labels: dict[str, str]
     """The user's labels."""
     left_out_steps: list[str]
@@ -60,6 +64,8 @@ class JobView(TypedDict):
     """Its phase, if there is one that refines its state."""
     priority: int
     """Its priority."""
+    progress: Progress | None
+    """For a call: the progress that it has reported last, in any of its listed attempts. It stays after the end."""
     question: dict[str, Any] | None
     """Set if it is a question."""
     queue: str
@@ -642,6 +648,8 @@ class TeamView(TypedDict):
     """Its name."""
     number: int
     """Its number, from which nodes derive the user of its processes. No other team ever has it."""
+    retention: list[dict[str, Any]]
+    """The limits of which its jobs with a retention take nearly all that the team may keep, or more."""
     running: int
     """Its jobs and tasks that run."""
     settings: dict[str, Any]
@@ -930,6 +938,8 @@ class JobExplanation(TypedDict):
     """For a queued job: the jobs that are ahead of it."""
     deadlines: list[dict[str, Any]]
     """Its timeouts that are running."""
+    diagnosis: Diagnosis | None
+    """For a job that has failed or exceeded its deadline: where and why, and how to repeat it."""
     job: JobView
     """The job, its attempts included."""
     nodes: list[dict[str, Any]]
@@ -946,6 +956,21 @@ class JobExplanation(TypedDict):
     """When it entered its state, if known."""
     why: str
     """The reason for its state, in a sentence."""
+
+
+class Diagnosis(TypedDict):
+    """What a person needs to act on a failure."""
+
+    command: str | None
+    """The command line that repeats the work, if it can be repeated."""
+    due: str | None
+    """The due time of its run, in the time zone of the schedule, as in RFC 3339."""
+    error: str | None
+    """The last line of its standard error, the error of its function, or else the reason for its end."""
+    item: str | None
+    """If that is a task: its item, or its index."""
+    job: str
+    """Where the failure began: the job itself, or the first of its steps or tasks that has failed."""
 
 
 class JobHistory(TypedDict):
@@ -1074,6 +1099,8 @@ class DefinitionView(TypedDict):
     """Who applied it: the name of a token, or the fingerprint of a key."""
     applied_ms: int
     """When it was applied."""
+    declared_by: str | None
+    """The service whose workers declare it, if it is the schedule of a function."""
     definition: dict[str, Any]
     """Its content."""
     needed_by: list[str]
@@ -1392,12 +1419,12 @@ class Options(TypedDict, total=False):
     """
     constraints: list[dict[str, Any]]
     """Which nodes may run it, by their labels; all must hold. Default: any node."""
+    context: dict[str, str]
+    """Texts that its function and its steps get beside the input, such as the id of a request; at most 8 KiB. They
+    don't make two jobs or steps differ. Default: none.
+    """
     counted_resources: dict[str, int]
     """Counted resources that it takes while it runs, such as `{\"gpu\": 1}`. Default: none."""
-    context: dict[str, str]
-    """Texts by name that travel with the job to its function and its steps. Default: none."""
-    unique: bool
-    """Drops it while an equal unique job waits or runs. Default: that of the function, or false."""
     debounce_ms: int
     """Debounces it: it waits this many milliseconds, and is cancelled if a debounced job with the same queue, name
     and `key` arrives before it has started. Default: none.
@@ -1411,6 +1438,10 @@ class Options(TypedDict, total=False):
     idempotency_key: str
     """Submitting the same key and content again returns the same job. The same key with other content is a conflict.
     Default: none.
+    """
+    ignore_trigger: bool
+    """In a definition: it is not told the due time or the event that has started its run. Runs for other days or
+    events can then share its cached result. Default: false.
     """
     image: str
     """The image whose files it sees in place of the node's. Implies a sandbox. Default: none."""
@@ -1496,6 +1527,11 @@ class Options(TypedDict, total=False):
     """Its parent span. Default: the span in the header `traceparent`, or none."""
     tty: dict[str, Any]
     """Makes it a session: it runs with a terminal that people attach to. Default: none."""
+    unique: bool
+    """While an equal job waits or runs, no job is created, and the caller gets that one. Equal jobs have the same
+    queue, name, function and `key`; without a key, also the same command and input. Default: that of the
+    function, or false.
+    """
     working_directory: str
     """An existing directory on the node, never created or deleted. Default: a fresh one, removed afterwards."""
     workspace: str
@@ -1503,6 +1539,6 @@ class Options(TypedDict, total=False):
     directory as the next version, however it ends. Jobs of one workspace run one at a time. Default: none.
     """
     workspace_files: str
-    """What `files` do if its workspace exists."""
-    ignore_trigger: bool
-    """In a definition: it is not told the due time or the event that has started its run."""
+    """What `files` do if its workspace exists. `update` lays those over it that have changed since files were last
+    given; `initial` leaves it as it is. Default: files that differ from those last given are refused.
+    """

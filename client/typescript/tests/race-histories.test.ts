@@ -22,8 +22,6 @@ interface Program {
   ms: number;
   parts: Program[];
   isLocal: boolean;
-  /** Whether no race is above it. */
-  isJoined: boolean;
 }
 /** How a job is run. It fails once at its end, and then has another attempt or a retry. */
 interface Given {
@@ -42,25 +40,17 @@ const beats: (NodeJS.Timeout | undefined)[] = [];
 const failures = new Map<string, () => void>();
 const worker = new Worker({ slots: 64 });
 
-function generate(
-  draw: Draw,
-  name: string,
-  depth: number,
-  leaves: readonly Program["kind"][],
-  isJoined = true,
-): Program {
+function generate(draw: Draw, name: string, depth: number, leaves: readonly Program["kind"][]): Program {
   const kinds = depth ? [...JOINS, ...RACES] : leaves;
   const kind = kinds[draw(kinds.length)] as Program["kind"];
   const length = depth && (/time|nested/.test(kind) ? 1 : 2 + draw(2));
-  const joins = isJoined && JOINS.includes(kind as never);
-  const parts = Array.from({ length }, (_, at) => generate(draw, `${name}.${at}`, draw(depth), leaves, joins));
+  const parts = Array.from({ length }, (_, at) => generate(draw, `${name}.${at}`, draw(depth), leaves));
   // A local step that is interrupted runs again, and only then would the time differ unnoticed.
   return {
     kind,
     name,
     ms: draw(12),
     parts,
-    isJoined,
     isLocal: !draw(3) && !parts.some((part) => part.kind === "clock"),
   };
 }
@@ -99,9 +89,11 @@ async function leaf(program: Program, job: Job): Promise<string> {
   else if (kind === "clock") return `${name}/${world.clock++}`;
   else if (kind === "events") return `${name}-${await events(name, job)}`;
   else if (kind === "price") {
-    await sleep(Math.random() * 12);
-    // Only tasks that `Promise.all` awaits can be told apart without a name or an input.
-    assert.equal(await job.step("price", () => name, program.isJoined ? {} : { input: name }), name);
+    const price = async (item: number) => {
+      await sleep(Math.random() * 12);
+      return await job.step(`price ${name}`, () => item);
+    };
+    assert.deepEqual(await Promise.all([price(0), price(1)]), [0, 1]);
   } else if (kind === "model") {
     const { completions } = new OpenAI(job.openai).chat;
     const body = { model: "smart", messages: [{ role: "user" as const, content: `${name} ${ms}` }] };
@@ -233,7 +225,7 @@ async function check(t: TestContext, clusterOf: () => AnyCluster, programs: numb
   });
   const holds = async (generator: fc.GeneratorValue) => {
     const draw: Draw = (below) => generator(() => fc.noBias(fc.nat(below - 1)));
-    const program = generate(draw, "p", 3, draw(4) ? LEAVES.slice(0, -1) : LEAVES);
+    const program = generate(draw, "p", 3, draw(4) ? LEAVES.slice(0, -1) : [...LEAVES, "clock", "clock", "clock"]);
     const given: Given = { program, stays: draw(10) < 7, again: draw(2) ? "attempt" : "retry" };
     links.ask = ask;
     const whole = await effectsOf(clusterOf(), given);

@@ -193,7 +193,7 @@ def interrupt(patch: pytest.MonkeyPatch, draw: random.Random, share: float) -> C
         point = (link.path, what, body.get("count"), body.get("name") or body.get("job", {}).get("name"))
         point += ("outcome" in body, body.get("offset"))  # type: ignore[assignment]
         await asyncio.sleep(draw.randrange(3) / 1000)
-        is_lost = stops[point] < 2 and draw.random() < share and stops.total() < 60
+        is_lost = stops[point] < 2 and draw.random() < share and sum(stops.values()) < 60
         link._waiting.check()
         answer = None if is_lost and not stops[point] else await post(link, what, body, *rest)
         if is_lost and not link._waiting.is_ending:
@@ -290,5 +290,5 @@ def test_a_replay_sees_what_the_first_run_saw(clusters: tuple[int, Any]) -> None
             stops = interrupt(patch, draw, draw.choice([0.1, 0.3, 1]))
             interrupted = effects_of(cluster(), program, may_stop=may_stop)
         assert whole in (None, interrupted)
-        interruptions += stops.total()
+        interruptions += sum(stops.values())
     assert interruptions

@@ -20,6 +20,7 @@ from quorla.jobs import RESULT_BYTES_MAX
 from quorla.link import Link
 from quorla.offer import Offer, offer_called
 from quorla.payload import to_bytes, to_payload
+from quorla.replay import CODE_CHARS
 from quorla.testing.fakes import Exit, Fake
 from quorla.testing.record import CODES, Json, Record
 from quorla.testing.requests import is_sandboxed
@@ -135,6 +136,7 @@ class Attempts:
             return await fake.awaited(value)
 
         offer = Offer(awaited if fake.is_async else lambda value, _: fake.plain(value), name, None, False, None, {})
+        offer.code = "0" * CODE_CHARS
         if real:
             offer.input_type = real.input_type
             offer.result_type = real.result_type

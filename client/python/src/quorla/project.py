@@ -104,7 +104,8 @@ def _own_modules() -> Iterator[str]:
     python = os.path.join(os.path.dirname(os.__file__), "")
     for module in list(sys.modules.values()):
         # Some modules import more when they are asked for an attribute.
-        file = object.__getattribute__(module, "__dict__").get("__file__") if isinstance(module, type(sys)) else None
+        is_module = issubclass(type(module), type(sys))  # A library of cffi only claims to be one.
+        file = object.__getattribute__(module, "__dict__").get("__file__") if is_module else None
         if isinstance(file, str) and not file.startswith(python) and _INSTALLED.isdisjoint(file.split(os.sep)):
             yield file
 

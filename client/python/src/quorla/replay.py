@@ -183,8 +183,10 @@ class Replay:
 
     def number_loosely(self, places: list[StepPosition]) -> None:
         """Gives each a record with the same request, or else one in its position, which the cluster then compares."""
+        # First all steps that differ only in their closures, so that no new step takes one of their records.
         for place in places:
-            self.number_by_request(place)
+            if not self.number_by_request(place) and place.after is not None:
+                self._guess(place, [Parts(*place.parts[:3])])
         for place in places:
             if place.count >= 0 or self.number_by_request(place):
                 continue
@@ -192,10 +194,8 @@ class Replay:
             searches = [Parts(content, after, task), Parts(None, after, task)]
             if not (closure and self._found(place.name, Parts(content))):
                 searches += [Parts(None, after), Parts(None, "")]
-            if not any(self._match(place, search) for search in searches):
+            if not self._guess(place, searches):
                 self._take(place, self._beyond[place.name])
-            elif place.record and (place.is_turn or place.record["parts"].content == content):
-                self._guessed.add((place.name, place.record["parts"].content, place.record["parts"].closure))
 
     def has_lost_record(self, place: StepPosition) -> bool:
         """Whether another task has got the result of this step."""
@@ -228,6 +228,12 @@ class Replay:
         """The record of a step, if that makes a request unnecessary."""
         record = place.record
         return record if record and (record.get("fingerprint") or "")[:DIGEST_CHARS] == place.content else None
+
+    def _guess(self, place: StepPosition, searches: list[Parts]) -> bool:
+        is_found = any(self._match(place, search) for search in searches)
+        if place.record and (place.is_turn or place.record["parts"].content == place.content):
+            self._guessed.add((place.name, place.record["parts"].content, place.record["parts"].closure))
+        return is_found
 
     def _add(self, record: Record) -> None:
         name, count = record["name"], record["count"]

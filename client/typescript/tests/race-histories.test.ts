@@ -171,6 +171,8 @@ interface Link {
 /** Ends the attempt before a share of its requests reach the node, and again before their answers return. */
 function interrupting(ask: Link["ask"], draw: Draw, percent: number, counted: { stops: number }): Link["ask"] {
   const stops = new Map<string, number>();
+  // With the time in it, a request is a new one in each attempt, and would use up all of them.
+  const stopsMax = counted.stops + 80;
   return async function (this: Link, method, path, body, options) {
     const send = () => ask.call(this, method, path, body, options);
     const id = path.split("/")[3] ?? "";
@@ -179,7 +181,7 @@ function interrupting(ask: Link["ask"], draw: Draw, percent: number, counted: { 
     const point = [path, body.name, body.count, String(body.fingerprint).slice(21), !body.outcome, body.offset].join();
     const before = stops.get(point) ?? 0;
     await sleep(draw(3));
-    const isStopped = before < 2 && draw(100) < percent;
+    const isStopped = before < 2 && counted.stops < stopsMax && draw(100) < percent;
     const answer = isStopped && !before ? undefined : await send();
     if (!isStopped) return sleep(draw(3), answer);
     counted.stops++;

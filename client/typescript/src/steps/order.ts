@@ -98,7 +98,8 @@ export class Order {
       const waitedMs = Math.max(Math.round(performance.now() - this.#turned), this.#timerMs);
       // A recorded step may have been alone the first time, and have led to entries that are still to come.
       if (step.record && this.#cursor < this.journal.entries.length) this.#unnamed.add(wait);
-      else if (this.#open.size && isLate) this.#note(`${this.#counted(wait)}!${wait.key}:${waitedMs}`);
+      else if (isLate && (this.#open.size || this.#hasEndsAhead()))
+        this.#note(`${this.#counted(wait)}!${wait.key}:${waitedMs}`);
       else if (this.#open.size > this.#unnamed.size) this.journal.add(`${this.#counted(wait)}+${wait.key}`);
       else this.#unnamed.add(wait);
     }
@@ -284,6 +285,12 @@ export class Order {
     }
     this.#isRunning = false;
     if (this.waiting.isOver) for (const timer of this.#deferred.splice(0)) this.timers.fire(timer);
+  }
+
+  /** A new step that comes before these ends must be named. Otherwise the next replay would take it to have led to them. */
+  #hasEndsAhead(): boolean {
+    const ahead = this.journal.entries.slice(this.#cursor);
+    return ahead.some((entry) => entry.kind === "=" && !entry.isDone && !entry.isPassed && !this.#isMet(entry));
   }
 
   #hasEntries(): boolean {

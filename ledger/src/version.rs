@@ -103,7 +103,7 @@ pub const GIVEN_FILES: u8 = 5;
 pub const ITEMS_STAY_TEXT: u8 = 5;
 /// From this version on, a retry keeps the `after` of a job that has not passed it, and a job's newest retry is recorded (R169).
 pub const RETRIES_KEEP_CONDITIONS: u8 = 5;
-/// From this version on, a run that may read a due time has one, whatever has started it (R170).
+/// From this version on, every run has a due time, whatever has started it (R170).
 pub const DUE_TIMES_GIVEN: u8 = 5;
 /// From this version on, a kept event knows the definitions that have handled it (R171).
 pub const EVENT_RUNS_COUNTED: u8 = 5;

@@ -37,7 +37,9 @@ impl<R: Records> Transaction<'_, R> {
             return false;
         }
         let is_restored = |job: &JobRecord| {
-            let due = job.origin().and_then(|origin| origin.due_ms()).map(Millis);
+            // The default due time of a run says nothing about an earlier start.
+            let origin = job.origin().filter(|origin| origin.default_due_ms.is_none());
+            let due = origin.and_then(|origin| origin.due_ms()).map(Millis);
             let is_due = || self.spec(job.id.whole()).not_before_ms.is_none_or(|ms| Millis(ms) <= restore.at);
             (job.order <= restore.order && is_due()) || due.is_some_and(|due| due <= restore.at)
         };

@@ -40,6 +40,8 @@ use crate::{
     },
 };
 
+const DAY_MS: u64 = 86_400_000;
+
 impl<R: Records> Transaction<'_, R> {
     pub(super) fn start_by_hand(
         &mut self,
@@ -360,11 +362,13 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn new_run(&self, record: &DefinitionRecord, cause: Cause, input: Option<Vec<u8>>) -> NewRun {
         let VersionRecord { by, template: Template { mut spec, plan, definition }, .. } = self.current_version(record);
         let mut origin = Origin { params: definition.params, ..Origin::new(&record.name, record.version, cause) };
-        // R170: we can't see what a script reads, so a schedule is reason enough.
-        let may_read_due =
-            record.schedule().is_some() || names_due_time(&spec) || plan.iter().any(|step| names_due_time(&step.spec));
-        if origin.due_ms().is_none() && may_read_due && !self.replays_before(DUE_TIMES_GIVEN) {
-            origin.default_due_ms = Some(self.now().0);
+        // R170: we can't see what a script reads, so every run has a due time.
+        if origin.due_ms().is_none() && !self.replays_before(DUE_TIMES_GIVEN) {
+            // With a time of its own, no run would find the cached results of another. A schedule may have another time zone.
+            let is_by_day = record.schedule().is_none()
+                && (is_cached_by_due_time(&spec) || plan.iter().any(|step| is_cached_by_due_time(&step.spec)));
+            let now_ms = self.now().0;
+            origin.default_due_ms = Some(if is_by_day { now_ms - now_ms % DAY_MS } else { now_ms });
         }
         if origin.due_ms().is_some() && !self.replays_before(ORIGIN_DETAILS) {
             let named = record.schedule().and_then(|schedule| schedule.timezone.as_deref());
@@ -443,9 +447,9 @@ impl<R: Records> Transaction<'_, R> {
     }
 }
 
-/// Whether a command names `QUORLA_DUE` or `QUORLA_DUE_DATE`.
-fn names_due_time(spec: &JobSpec) -> bool {
-    spec.program.command.iter().any(|word| word.contains("QUORLA_DUE"))
+/// Whether a job uses the cache, with the due time in its key.
+fn is_cached_by_due_time(spec: &JobSpec) -> bool {
+    spec.cache_ms.is_some_and(|ms| ms > 0) && !spec.program.options.ignore_trigger
 }
 
 /// Only parameters that the definition has can be set, so that a misspelt name does not leave the default in place.

@@ -243,13 +243,9 @@ fn a_retry_on_a_version_with_other_steps_must_be_asked_to_run_them_all() {
 }
 
 #[test]
-fn a_run_by_hand_has_a_due_time_if_its_steps_may_read_one_and_a_retry_keeps_it() {
-    let changes: [fn(&mut Template); 3] = [
-        |it| it.definition.on = Some(Trigger::Schedule(each_second())),
-        |it| it.plan[2].spec.program = Program::new(["sh", "-c", "load $QUORLA_DUE_DATE"]),
-        |_| (),
-    ];
-    for (change, has_one) in changes.into_iter().zip([true, true, false]) {
+fn a_run_by_hand_has_a_due_time_and_a_retry_keeps_it() {
+    let changes: [fn(&mut Template); 2] = [|it| it.definition.on = Some(Trigger::Schedule(each_second())), |_| ()];
+    for change in changes {
         let mut world = nightly(change).at_version(DUE_TIMES_GIVEN);
         let started_ms = world.now;
         let run = world.start();
@@ -257,7 +253,7 @@ fn a_run_by_hand_has_a_due_time_if_its_steps_may_read_one_and_a_retry_keeps_it()
         world.pass(500);
         retry_on_latest(&mut world, run, None);
         let report = world.advance()[0];
-        assert_eq!(world.job(report).origin().unwrap().due_ms(), has_one.then_some(started_ms));
+        assert_eq!(world.job(report).origin().unwrap().due_ms(), Some(started_ms));
     }
 }
 

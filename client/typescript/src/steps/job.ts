@@ -115,7 +115,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
   readonly context: Readonly<Record<string, string>>;
   /** The parameters of the run, if a definition has created this job. */
   readonly params: Record<string, string>;
-  /** The due time of the run. If a definition with a schedule was started without one: that moment. */
+  /** The due time of the run. If it was started without one: that moment. */
   readonly due?: Date;
   /** For a step of a definition that runs after a failure: the steps that have failed. */
   readonly failedSteps: string[];

@@ -177,6 +177,22 @@ fn a_run_for_another_due_time_gets_a_result_only_if_its_step_ignores_that() {
 }
 
 #[test]
+fn runs_without_a_schedule_share_results_within_a_day() {
+    let day_ms = 86_400_000;
+    let mut world = nightly(|it| {
+        it.plan.truncate(1);
+        it.plan[0].spec.cache_ms = Some(7 * day_ms);
+    });
+    world.use_version(CACHE_KEYS_WHOLE);
+    let runs_step = [day_ms - world.now % day_ms, 1_000, day_ms].map(|pause_ms| {
+        world.pass(pause_ms);
+        world.start();
+        world.work(&[]) == "fetch"
+    });
+    assert_eq!(runs_step, [true, false, true]);
+}
+
+#[test]
 fn neither_an_earlier_entry_nor_code_on_a_node_gives_a_result() {
     let in_directory = || changed(|spec| spec.program.working_directory = Some("/srv".into()));
     let mut world = current(2);

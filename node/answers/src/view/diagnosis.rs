@@ -39,6 +39,7 @@ pub(crate) fn diagnose(reading: &Reading, job: JobId) -> ApiResult<Option<Diagno
     // The record of a task does not name the run of its array.
     let parent = parent.or(origin.as_ref().and_then(|origin| origin.run));
     let due = origin
+        .filter(|origin| origin.default_due_ms.is_none())
         .and_then(|origin| quorla_calendar::local_time(origin.due_ms()?, origin.timezone.as_deref().unwrap_or("UTC")));
     let mut diagnosis = Diagnosis { due, job, item: None, error: None, command: retry_command(reading, job, parent)? };
     descend(reading, &mut diagnosis)?;

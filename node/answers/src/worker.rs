@@ -171,8 +171,8 @@ impl WorkerAnswers {
         let key = NodeKey::of_worker(worker.as_u128(), &principal);
         let session = self.worker_session(principal, worker);
         self.note_progress(&key, session.as_deref(), progress);
-        // An end must not be refused during an upgrade.
-        let keeps_progress = || self.ledger.inspect(|ledger| ledger.node_without(LAST_PROGRESS).is_none());
+        // R59: the end of a call must neither be refused during an upgrade, nor finish it.
+        let keeps_progress = || self.ledger.inspect(Ledger::command_version) >= LAST_PROGRESS;
         let ends = ends.into_iter().map(|mut end| {
             end.progress = end.progress.take().filter(|_| keeps_progress());
             if let Some(mask) = caller.peer.mask() {

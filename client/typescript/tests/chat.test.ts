@@ -158,6 +158,9 @@ claims.set("declines an approval with a new message, and belongs to its user", a
     { role: "user", parts: [file] },
   ])
     assert.equal(await post("ann", { message: { id: "1", ...message } }), 400);
+  // The idempotency key would refuse other text, so this shows that a known turn is not submitted again.
+  const again = { id: "1", role: "user", parts: [{ type: "text", text: "Again." }] };
+  assert.equal(await post("ann", { message: again }), 200);
 
   await chat.sendMessage({ text: "No, wait." });
   const all = [

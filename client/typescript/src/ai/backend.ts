@@ -180,14 +180,15 @@ export class ChatBackend {
 
   async #act(user: string, { id, turn, message, approvals, stop }: Action): Promise<{ turn?: TurnView }> {
     const conversation = this.#conversation(user, id);
-    if (message && turn) {
+    const stored = await conversation.read();
+    // An idempotency key counts only for its token, and a repeat may reach a backend that has another one.
+    if (message && turn && !stored.turns.some((one) => one.id === turn)) {
       const { key } = conversation;
       const options = { ...this.#options, key, replace: true, labels: { user }, idempotencyKey: `${key}/${turn}` };
       const job = await this.#cluster.submit(call(this.#name, { user, id, turn, message }, options));
       // The turn stores its message too, but the next message may replace it before it has begun.
       return { turn: await this.#view(conversation, await conversation.read({ id: turn, job, message }), turn) };
     }
-    const stored = await conversation.read();
     const job = turnOf(stored, turn)?.job;
     // What has ended or was answered meanwhile stays as it is, and the page learns how.
     const unlessLate = (error: unknown) => {

@@ -179,14 +179,17 @@ class ChatBackend:
 
     async def _act(self, user: str, action: Json) -> Json:
         conversation, turn = self._conversation(user, action["id"], self._cluster), action["turn"]
+        stored = await conversation.read()
         if "message" in action:
+            # An idempotency key counts only for its token, and a repeat may reach a backend that has another one.
+            if any(one["id"] == turn for one in stored["turns"]):
+                return {"turn": await self._view(conversation, stored, turn)}
             key = conversation.key
             own: Json = {"key": key, "replace": True, "labels": {"user": user}, "idempotency_key": f"{key}/{turn}"}
             job = await self._cluster.submit(call(self._name, {"user": user, **action}, **{**self._options, **own}))
             # The turn stores its message too, but the next message may replace it before it has begun.
             stored = await conversation.read({"id": turn, "job": job, "message": action["message"]})
             return {"turn": await self._view(conversation, stored, turn)}
-        stored = await conversation.read()
         found = _turn_of(stored, turn)
         if "approvals" not in action:
             if found:

@@ -3,7 +3,7 @@
 import { type Duration, type Size, toMilli, toMs, toSize } from "./amounts.js";
 import { type Amount, toBudget } from "./costs.js";
 import type { GivenFiles, NewJob } from "./files/large.js";
-import type { After, AfterEarlier, CallSetting, Constraint, JobRequest } from "./types.js";
+import type { After, AfterEarlier, CallSetting, Constraint, FunctionDefaults, JobRequest } from "./types.js";
 import { encode } from "./values.js";
 import { RESULT_BYTES_MAX, snake, toPayload } from "./wire.js";
 
@@ -136,11 +136,12 @@ const DEFAULTS: Record<keyof Defaults, true> = {
 };
 
 /** The defaults of a function, as the cluster takes them. */
-export function defaultFields(defaults: Defaults): NewJob {
+export function defaultFields(defaults: Defaults): FunctionDefaults {
   const unfit = Object.keys(defaults).find((name) => !Object.hasOwn(DEFAULTS, name));
   if (unfit)
     throw new TypeError(`${unfit} can't be a default of a function; these can: ${Object.keys(DEFAULTS).join(", ")}`);
-  return fields(defaults);
+  const { unique, ...others } = fields(defaults);
+  return unique ? { ...others, unique } : others;
 }
 
 /** Names a function of another program, with its types: `remote<string, number>("count")`. */

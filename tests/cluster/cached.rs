@@ -5,7 +5,7 @@ use quorla_client::{FunctionDescription, JobId, JobRequest, JobState, RequestId}
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::{eventually, eventually_holds};
 use quorla_tests::http;
-use quorla_tests::trial::{Trial, program, settings, with};
+use quorla_tests::trial::{Trial, settings, with};
 use serde_json::{Value, json};
 
 const DAY_MS: u64 = 86_400_000;
@@ -46,7 +46,7 @@ async fn a_cached_script_runs_again_if_its_steps_use_a_secret_or_a_named_set() {
         shell.exits(0, &["file", "put", directory.path().to_str().unwrap(), "--name", "config"]).await;
         shell.exits(0, &["secret", "set", "db", "--file", file.to_str().unwrap()]).await;
         for step in ["--files set:config -- sh -c 'wc -c < value'", "--secret KEY=db -- sh -c 'echo ${#KEY}'"] {
-            let script = format!("{} step read {step}", program().display());
+            let script = format!("quorla step read {step}");
             let length = (4 * value.len()).to_string();
             shell.exits(0, &["job", "run", "--cache", "1d", "--", "sh", "-c", &script]).await.has(&[&length]);
         }

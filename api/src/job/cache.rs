@@ -7,6 +7,9 @@ use crate::refusal::ErrorBody;
 
 /// Programs in these directories belong to the node's system, like those that are found on the `PATH`.
 const SYSTEM: [&str; 3] = ["/usr/", "/bin/", "/sbin/"];
+/// These run the program that follows their options. Their names may end with a version.
+const RUNNERS: &str = "sh bash dash zsh ksh fish source . exec env nice nohup timeout python pypy uv run node deno bun tsx \
+    ruby perl php lua Rscript julia java pwsh";
 
 impl JobRequest {
     /// Checks that a job with a cache time has no code on a node's disk. Only new jobs and definitions are checked: stored ones, and
@@ -37,7 +40,15 @@ impl Program {
 /// The directory or program on the node, for a job without a sandbox.
 fn code_on_node<'a>(command: &'a [String], working_directory: Option<&'a str>) -> Option<&'a str> {
     let is_own = |program: &&str| program.starts_with('/') && !SYSTEM.iter().any(|system| program.starts_with(system));
-    working_directory.or_else(|| command.first().map(String::as_str).filter(is_own))
+    let is_runner = |word: &str| {
+        let name = word.rsplit('/').next().unwrap_or(word);
+        let plain = name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '.');
+        RUNNERS.split(' ').any(|runner| runner == name || runner == plain)
+    };
+    let is_option = |word: &str| word.starts_with(|it: char| it == '-' || it.is_ascii_digit()) || word.contains('=');
+    let mut words = command.iter().flat_map(|word| word.split_whitespace());
+    working_directory
+        .or_else(|| words.find(|word| is_own(word) || !(is_runner(word) || is_option(word))).filter(is_own))
 }
 
 #[cfg(test)]
@@ -46,13 +57,18 @@ mod tests {
 
     #[test]
     fn only_code_that_the_key_covers_can_be_cached() {
-        let job = |program: &str| JobRequest::new([program]).cache_ms(1);
+        let job = |program: &str| JobRequest::new(program.split(' ')).cache_ms(1);
         let in_directory = |job: JobRequest| JobRequest { working_directory: Some("/srv".into()), ..job };
         for (mut job, is_known) in [
             (job("./s.sh"), true),
             (job("/usr/bin/convert"), true),
             (job("/work/s.sh").sandbox(), true),
+            (job("sh s.sh /data/in"), true),
+            (job("wc -l /data/in"), true),
             (job("/srv/s.sh"), false),
+            (job("sh /srv/s.sh"), false),
+            (job("/usr/bin/env A=1 python3.14 -u /srv/s.py"), false),
+            (JobRequest::new(["bash", "-ec", "/srv/s.sh 1"]).cache_ms(1), false),
             (in_directory(job("make")), false),
         ] {
             assert_eq!(job.check_cached_code().is_ok(), is_known, "{job:?}");

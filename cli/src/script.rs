@@ -3,6 +3,7 @@
 //! Each request is a step of its own. `&` and `xargs -P` change their order, so a request takes the first recorded step that is
 //! equal to it, and that this attempt has not used. The cluster decides what happens to that step.
 
+mod event;
 mod journal;
 mod processes;
 mod surroundings;
@@ -17,6 +18,7 @@ use quorla_client::{
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
+pub(crate) use self::event::ScriptEvent;
 use self::journal::{Choice, Fact, Journal};
 use crate::exit::Exit;
 use crate::fault::Fault;
@@ -101,7 +103,10 @@ impl Script {
         };
         // A question is recorded without its question mark.
         let name = digest(shown.trim().trim_end_matches('?').as_bytes(), NAME_DIGEST_BYTES);
-        let count = self.take(&name, &request).await?.ok_or_else(|| open_twice(&shown))?;
+        let (count, renamed_from) = self.take(&name, &request).await?.ok_or_else(|| open_twice(&shown))?;
+        // New code may add steps, but this may be a recorded one under a new name. As a request of the code that has recorded
+        // that, it stops the job (R148).
+        let code = renamed_from.as_ref().unwrap_or(code);
         let fingerprint = join_fingerprint(&format!("{PREFIX}{name}-{request}"), Some(code.as_str()));
         let end = self.steps.finish_for_script(count, fingerprint, job, question, terms).await;
         let is_seen = matches!(end, Ok(_) | Err(Error::CallFailed { .. }));
@@ -111,14 +116,16 @@ impl Script {
         Ok(end)
     }
 
-    /// Takes a count for a request. `None` if an equal request is open.
-    async fn take(&self, name: &str, request: &str) -> Result<Option<u32>, Fault> {
+    /// Takes a count for a request. A new step also gets the code of an unused, equal one of another name. `None` if an equal
+    /// request is open.
+    async fn take(&self, name: &str, request: &str) -> Result<Option<(u32, Option<String>)>, Fault> {
         let began_ms = boot_ms();
         let mut alone_since_ms = began_ms;
         loop {
             let locked = self.journal.lock().await?;
             let is_late = boot_ms() - alone_since_ms >= ALONE_MS || boot_ms() - began_ms >= WAIT_MS_MAX;
-            let (count, change) = match journal::choose(&locked.facts(name), request, processes::is_alive) {
+            let facts = locked.facts(name);
+            let (count, change) = match journal::choose(&facts, request, processes::is_alive) {
                 Choice::OpenAlready => return Ok(None),
                 Choice::Count(count) => (count, None),
                 Choice::Perhaps(count) if is_late => (count, Some(Fact::Changed)),
@@ -133,7 +140,8 @@ impl Script {
             };
             let taken = Fact::Taken { count, request: request.to_owned(), process: std::process::id() };
             self.journal.add(change.into_iter().chain([taken]).map(|fact| (name, fact)))?;
-            return Ok(Some(count));
+            let is_recorded = facts.iter().any(|fact| matches!(fact, Fact::Recorded { count: it, .. } if *it == count));
+            return Ok(Some((count, if is_recorded { None } else { locked.code_of_unused(request) })));
         }
     }
 }
@@ -173,8 +181,9 @@ pub(crate) async fn patiently<T>(mut work: impl AsyncFnMut() -> Result<T, Fault>
 
 /// The digest of a recorded step's name, and what the journal says about it. `None` if no script has requested it.
 fn fact_of(step: &RecordedStep) -> Option<(&str, Fact)> {
-    let (name, request) = split_fingerprint(step.requested.as_deref()?).0.strip_prefix(PREFIX)?.split_once('-')?;
-    Some((name, Fact::Recorded { count: step.count, request: request.to_owned() }))
+    let (digests, code) = split_fingerprint(step.requested.as_deref()?);
+    let (name, request) = digests.strip_prefix(PREFIX)?.split_once('-')?;
+    Some((name, Fact::Recorded { count: step.count, request: request.to_owned(), code: code.map(str::to_owned) }))
 }
 
 /// Whether the steps began under a release before 0.5.0. Requests to models may have no fingerprint, and nor have the steps of

@@ -28,6 +28,7 @@ mod models;
 mod pages;
 mod patience;
 mod queues;
+mod retried;
 mod search;
 mod secrets;
 mod services;

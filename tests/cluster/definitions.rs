@@ -66,7 +66,7 @@ async fn the_wait_for_a_run_says_which_step_has_no_worker() {
 }
 
 #[tokio::test]
-async fn a_function_publishes_once_over_its_attempts_and_does_not_start_itself() {
+async fn a_function_publishes_once_over_its_attempts_and_retries_and_does_not_start_itself() {
     let trial = Trial::start(settings(1)).await;
     let shell = Shell::of(&trial);
     apply(&shell, "name = 'relay'\non.event = 'news'\nfunction = 'relay'\nattempts = 2").await;
@@ -74,13 +74,17 @@ async fn a_function_publishes_once_over_its_attempts_and_does_not_start_itself()
     let worker = Worker::new(trial.cluster.options()).handle("relay", async |job: Job<u32>| {
         job.publish("news", &job.input).await?;
         job.publish("news", &job.input).await?;
-        if job.attempt() == 1 { Err(Failure::new("not yet")) } else { Ok(()) }
+        Err::<(), _>(Failure::new("not yet"))
     });
     let run = trial.client.start_run("relay", Some("7".into()), None).await.unwrap().job_id;
-    worker.run(async { assert_eq!(trial.ended(run).await.state, JobState::Succeeded) }).await.unwrap();
-    for (name, runs) in [("relay", 1), ("archive", 2)] {
-        assert_eq!(trial.client.definition_history(name, None).await.unwrap().runs.len(), runs, "{name}");
-    }
+    let runs = async |name: &str| trial.client.definition_history(name, None).await.unwrap().runs.len();
+    let retried = async {
+        assert_eq!(trial.ended(run).await.attempts.len(), 2);
+        assert_eq!((runs("relay").await, runs("archive").await), (1, 2));
+        trial.ended(trial.client.retry(run, None).await.unwrap().job_id).await;
+    };
+    worker.run(retried).await.unwrap();
+    assert_eq!(runs("archive").await, 2);
     assert_eq!(shell.exits(0, &["job", "logs", "archive", "-f"]).await.stdout, "7");
     trial.stop().await;
 }

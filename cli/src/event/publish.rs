@@ -8,6 +8,7 @@ use crate::fault::Fault;
 use crate::flag::key;
 use crate::job::input;
 use crate::output::{Document, Output, Table, json};
+use crate::script::ScriptEvent;
 use crate::session::Session;
 
 pub(super) const EXAMPLES: &str = "Examples:\n  quorla event publish orders '{\"order\": 7}'\n  \
@@ -44,10 +45,21 @@ pub(super) async fn run(arguments: Publish, session: &Session, output: &Output) 
     // A job may use a profile instead of its own token, so the cluster can't always tell who publishes.
     let from = std::env::var("QUORLA_JOB_ID").ok().and_then(|id| id.parse().ok());
     let topic = EventTopic::new(&event, key.as_deref());
+    let counted = match from.filter(|_| idempotency_key.is_none()) {
+        Some(job) => ScriptEvent::count(&connected.client, job, &event, key.as_deref(), &input).await?,
+        None => None,
+    };
+    let idempotency_key = idempotency_key.or_else(|| counted.as_ref().map(|it| it.idempotency_key.clone()));
     let terms = PublishTerms { from, idempotency_key, key, partial };
     let (published, exit) = match connected.client.publish_with(&event, input, terms).await {
         Err(Error::EventMissed { published, .. }) => (*published, Exit::OTHER),
-        published => (published?, Exit::OK),
+        Ok(published) => (published, Exit::OK),
+        Err(error) => {
+            if let Some(counted) = &counted {
+                counted.give_back();
+            }
+            return Err(error.into());
+        }
     };
     let EventPublished { runs, paused, left_out, over_quota, number, waiting, leaves_steps_out } = &published;
     if let Some(last) = runs.last() {

@@ -37,7 +37,7 @@ pub(super) enum Fact {
     /// All recorded steps are in the journal.
     Began { code: Option<String> },
     /// An earlier attempt has requested this step.
-    Recorded { count: u32, request: String },
+    Recorded { count: u32, request: String, code: Option<String> },
     /// A process of this attempt requests it.
     Taken { count: u32, request: String, process: u32 },
     /// That process has its end.
@@ -120,6 +120,15 @@ impl Locked {
         let lines = self.text.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
         lines.filter_map(|line| serde_json::from_str(line).ok()).collect()
     }
+
+    /// The code that has recorded a step with this request, under any name, if no process has taken that step.
+    pub(super) fn code_of_unused(&self, own: &str) -> Option<String> {
+        self.text.lines().filter(|line| line.contains(own)).find_map(|line| {
+            let (name, fact) = line.split_once(' ')?;
+            let Ok(Fact::Recorded { count, request, code }) = serde_json::from_str::<Fact>(fact) else { return None };
+            code.filter(|_| request == own && !taken_counts(&self.facts(name)).contains(&count))
+        })
+    }
 }
 
 /// Decides from the facts about its name which step a request stands for.
@@ -131,7 +140,7 @@ pub(super) fn choose(facts: &[Fact], own: &str, is_alive: impl Fn(u32) -> bool) 
     for fact in facts {
         match fact {
             Fact::Began { .. } => {}
-            Fact::Recorded { count, request } => recorded.extend([(*count, request == own)]),
+            Fact::Recorded { count, request, .. } => recorded.extend([(*count, request == own)]),
             Fact::Taken { count, request, process } => {
                 taken.insert(*count);
                 open.extend((request == own).then_some((*count, *process)));
@@ -162,6 +171,19 @@ pub(super) fn choose(facts: &[Fact], own: &str, is_alive: impl Fn(u32) -> bool) 
     }
 }
 
+/// The counts that were taken, and not given back.
+pub(super) fn taken_counts(facts: &[Fact]) -> BTreeSet<u32> {
+    let mut taken = BTreeSet::new();
+    for fact in facts {
+        if let Fact::Taken { count, .. } = fact {
+            taken.insert(*count);
+        } else if let Fact::GivenBack { count } = fact {
+            taken.remove(count);
+        }
+    }
+    taken
+}
+
 /// The directory of this user's journals in a place, if no other user can write to it.
 fn own_directory(place: &str) -> Option<PathBuf> {
     let user = rustix::process::geteuid().as_raw();
@@ -183,7 +205,7 @@ mod tests {
         requests
             .iter()
             .zip(0..)
-            .map(|(request, count)| Fact::Recorded { count, request: (*request).to_owned() })
+            .map(|(request, count)| Fact::Recorded { count, request: (*request).to_owned(), code: None })
             .collect()
     }
 
@@ -221,6 +243,20 @@ mod tests {
         assert_eq!([choice(&facts, "b"), choice(&facts, "c")], [Choice::Count(1), Choice::Perhaps(1)]);
         facts.push(Fact::Changed);
         assert_eq!(choice(&facts, "c"), Choice::Count(1));
+    }
+
+    #[tokio::test]
+    async fn a_renamed_step_is_found_until_its_record_is_taken() {
+        let directory = tempfile::tempdir().unwrap();
+        let journal = Journal { path: directory.path().join("new") };
+        journal.add([("pay", Fact::Recorded { count: 0, request: "a".into(), code: Some("old".into()) })]).unwrap();
+        let found = async |request: &str| journal.lock().await.unwrap().code_of_unused(request);
+        assert_eq!(found("a").await.as_deref(), Some("old"));
+        assert_eq!(found("c").await, None);
+        journal.add([("pay", taken(0, "a", ALIVE))]).unwrap();
+        assert_eq!(found("a").await, None);
+        journal.add([("pay", Fact::GivenBack { count: 0 })]).unwrap();
+        assert_eq!(found("a").await.as_deref(), Some("old"));
     }
 
     #[tokio::test]

@@ -9,7 +9,7 @@ use quorla_api::{Call, EventPublished, JobFiles, JobId, Origin, Payload, Progres
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
-use tokio::sync::watch;
+use tokio::sync::{OnceCell, watch};
 
 use super::failure::Failure;
 use super::large::CallFiles;
@@ -34,6 +34,8 @@ pub struct Job<I> {
     pub(crate) ticket: CallContext,
     /// How often this attempt has published each event, by the digest of its name and input.
     published: Mutex<BTreeMap<String, u32>>,
+    /// Begins the keys of its events.
+    first_job: OnceCell<JobId>,
 }
 
 /// A call without its input.
@@ -70,7 +72,7 @@ pub(super) struct CallNotes {
 
 impl<I> Job<I> {
     pub(super) fn new(input: I, ticket: CallContext) -> Self {
-        Self { input, ticket, published: Mutex::default() }
+        Self { input, ticket, published: Mutex::default(), first_job: OnceCell::new() }
     }
 
     /// The job that this is an attempt of.
@@ -216,7 +218,7 @@ impl<I> Job<I> {
     }
 
     /// Publishes an event with this input as JSON. It does not start the definition that created this job. If the function
-    /// begins again and repeats the event with the same input, that has no effect, also days later.
+    /// begins again or is retried, and repeats the event with the same input, that has no effect, also days later.
     ///
     /// # Errors
     /// [`Failure::UNFIT`] if the input can't be written as JSON; as [`Client::publish`].
@@ -241,19 +243,23 @@ impl<I> Job<I> {
         input.sort_all_objects();
         let input = input.to_string();
         let topic = key.map_or_else(|| event.to_owned(), |key| format!("{event}\n{key}"));
-        let idempotency_key = Some(self.next_key(&topic, &input));
+        let own = self.next_key(&topic, &input);
+        let client = self.ticket.writer.client();
+        let (job, fence) = (self.id(), self.fence());
+        let first_job = self.first_job.get_or_try_init(|| client.first_job(job, fence)).await?;
+        let idempotency_key = Some(format!("{first_job}-{own}"));
         let terms =
             PublishTerms { from: Some(self.id()), idempotency_key, key: key.map(str::to_owned), partial: false };
-        Ok(self.ticket.writer.client().publish_with(event, input.into_bytes(), terms).await?)
+        Ok(client.publish_with(event, input.into_bytes(), terms).await?)
     }
 
-    /// The idempotency key of an event, which is the same in each attempt.
+    /// The end of the idempotency key of an event, which is the same in each attempt and retry.
     fn next_key(&self, event: &str, input: &str) -> String {
         let digest = hex(&Sha256::digest(format!("{event} {input}")));
         let mut published = self.published.lock().unwrap_or_else(PoisonError::into_inner);
         let count = published.entry(digest.clone()).or_default();
         *count += 1;
-        format!("{}-{digest}-{count}", self.id())
+        format!("{digest}-{count}")
     }
 
     /// Reports the progress of the call: the fraction that is done, from 0 to 1 (NaN if unknown), and a message of at

@@ -1,6 +1,8 @@
 //! Scripts that clean up, and whose steps change or are left out.
 
-use quorla_client::{JobId, JobPhase, JobState};
+use std::collections::BTreeSet;
+
+use quorla_client::{JobId, JobPhase, JobRequest, JobState};
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::{eventually, eventually_holds};
 use quorla_tests::trial::{Trial, settings};
@@ -106,5 +108,25 @@ async fn each_request_of_a_script_is_a_step_and_a_replay_finds_it_or_stops() {
     answer(&trial, job, "passed over", "continue").await;
     assert_eq!((trial.ended(job).await.state, times(&log, "pay"), times(&log, "right")), (JobState::Succeeded, 1, 1));
     assert!(said(&trial, job).await.starts_with("1\n"));
+
+    let file = directory.path().join("pay.sh");
+    let write = |name: &str, end: &str| {
+        let lines = format!(
+            r#"for round in 1 2; do quorla event publish paid 7 -o json | grep -o '"number": *[0-9]*' >> "$LOG.events"; done
+            quorla step {name} -- sh -c 'echo charge >> "$LOG"'
+            {end}"#
+        );
+        std::fs::write(&file, lines).unwrap();
+    };
+    write("charge", "exit 1");
+    let job = JobRequest::new(["sh", "-e", file.to_str().unwrap()]).env("LOG", log.to_str().unwrap());
+    let job = trial.client.submit(job).await.unwrap().job_id;
+    trial.ended(job).await;
+    write("renamed", "true");
+    let job = trial.client.retry(job, None).await.unwrap().job_id;
+    answer(&trial, job, "passed over", "continue").await;
+    assert_eq!((trial.ended(job).await.state, times(&log, "charge")), (JobState::Succeeded, 2));
+    let events = std::fs::read_to_string(directory.path().join("log.events")).unwrap();
+    assert_eq!(events.lines().collect::<BTreeSet<_>>().len(), 2, "{events}");
     trial.stop().await;
 }

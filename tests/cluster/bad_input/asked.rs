@@ -219,7 +219,9 @@ async fn a_job_starts_after_another_one_or_is_skipped_and_says_so() {
     let shown = terminal.run(&["job", "info", &install]).await;
     let why = format!("it was skipped, because job {build} did not succeed");
     assert!(shown.done().contains("skipped") && shown.done().contains(&why), "{shown:?}");
-    assert_eq!(terminal.run(&["job", "retry", &install]).await.exit, 0);
+    let retried = terminal.run(&["job", "retry", &install]).await;
+    assert!(retried.exit == 2 && format!("{retried:?}").contains("--ignore-after"), "{retried:?}");
+    assert_eq!(terminal.run(&["job", "retry", "--ignore-after", &install]).await.exit, 0);
     let unknown = "0123456789abcdef-0123456789";
     let refused = terminal.run(&["job", "submit", "--after", unknown, "--", "true"]).await;
     refused.refused(3, "not_found", &[unknown]);

@@ -28,8 +28,8 @@ fn each_flag_of_a_job_is_a_key_with_the_same_meaning() {
     let values = ["7", "7s", "7KiB", "7MiB", "0.25", "/srv", "never", "usr1", "gpu=2", "https://example.com/"];
     let flags = RequestFlags::augment_args(clap::Command::new("submit"));
     let names = flags.get_arguments().filter_map(clap::Arg::get_long);
-    for flag in names.filter(|flag| !["files", "no-ignore", "save", "name", "delay", "idempotency-key"].contains(flag))
-    {
+    let without_key = ["files", "no-ignore", "partial", "save", "name", "delay", "idempotency-key"];
+    for flag in names.filter(|flag| !without_key.contains(flag)) {
         let is_switch = ["no-cache", "replace", "sandbox", "openai", "anthropic"].contains(&flag);
         let needed = match flag {
             "debounce" | "replace" => Some("key=k"),

@@ -11,6 +11,7 @@ use crate::{
     record::JobExtras,
     reply::Refusal,
     spec::{JobSpec, check::SpecFault},
+    version::CACHE_KEYS_WHOLE,
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -49,7 +50,7 @@ impl<R: Records> Transaction<'_, R> {
             self.pin_files(&mut stored);
             // A scheduled run equals a call from anywhere else.
             let params = stored.origin.take().map(|origin| origin.params).unwrap_or_default();
-            (self.request_key(stored), params)
+            (self.request_key_in(CACHE_KEYS_WHOLE, stored), params)
         });
         let covered = (spec.team(), &spec.queue, &spec.name, spec.demand.function(), key, content);
         Some(request::digest("unique", &codec::encode(&covered)))

@@ -44,6 +44,11 @@ impl<R: Records> Transaction<'_, R> {
     /// The digest of what a job would do if it ran now. It leaves out how the job is run: its name, queue, resources
     /// and times.
     pub(crate) fn request_key(&self, spec: JobSpec) -> CacheKey {
+        self.request_key_in(self.command_version(), spec)
+    }
+
+    /// The same for a command of this version, which may be the ledger's first.
+    pub(crate) fn request_key_in(&self, version: u8, spec: JobSpec) -> CacheKey {
         let JobSpec { mut program, demand, secrets, mut origin, output_tail_bytes, .. } = spec;
         program.options.limits = Limits::default();
         if let Some(ImageRef::Pinned { name, .. }) = program.options.image.as_deref_mut() {
@@ -56,7 +61,7 @@ impl<R: Records> Transaction<'_, R> {
                 files.set = saved.into();
             }
             // The files of a live array grow with each task that succeeds.
-            let array = self.hot().arrays.find(job).filter(|_| !self.replays_before(CACHE_KEYS_COMPLETE));
+            let array = self.hot().arrays.find(job).filter(|_| version >= CACHE_KEYS_COMPLETE);
             unfinished.extend(array.map(|array| array.progress.counts.succeeded));
         }
         // Which steps have saved its files matters only if one of them has removed some.
@@ -76,7 +81,7 @@ impl<R: Records> Transaction<'_, R> {
             origin.definition.clear();
             (origin.version, origin.run, origin.event_number) = (0, None, None);
             // R160: what a job is told of its trigger is in its key.
-            if program.options.ignore_trigger || self.replays_before(CACHE_KEYS_WHOLE) {
+            if program.options.ignore_trigger || version < CACHE_KEYS_WHOLE {
                 origin.forget_trigger();
             }
         }
@@ -86,7 +91,7 @@ impl<R: Records> Transaction<'_, R> {
         let secrets: Vec<_> = secrets.iter().map(|(variable, name)| (variable, name, version(name))).collect();
         let key = CacheKey::of(&(program, demand.constraints, secrets, origin, output_tail_bytes));
         let key = if unfinished.is_empty() { key } else { CacheKey::of(&(key, unfinished)) };
-        let key = if self.replays_before(CACHE_KEYS_WHOLE) { key } else { CacheKey::of(&(key, CONTEXT_WHOLE)) };
+        let key = if version < CACHE_KEYS_WHOLE { key } else { CacheKey::of(&(key, CONTEXT_WHOLE)) };
         if demand.team.is_default() { key } else { CacheKey::of(&(demand.team, key)) }
     }
 

@@ -44,6 +44,9 @@ impl World {
         for _ in 0..count {
             let job = self.submit(kept());
             self.cancel(job);
+            if !self.state(job).is_ended() {
+                self.end(job, Exit::Code(0));
+            }
         }
     }
 

@@ -30,7 +30,7 @@ async fn when_ready(
 #[tokio::test]
 async fn the_signal_of_choice_reaches_the_whole_group() {
     let setting = setting().await;
-    let script = "(trap 'echo child; exit' USR1; READY; while :; do sleep 0.01; done) & trap 'wait; echo main; exit 3' USR1; wait";
+    let script = "trap 'wait; echo main; exit 3' USR1; (trap 'echo child; exit' USR1; READY; while :; do sleep 0.01; done) & wait";
     let outcome = when_ready(&setting, script, |fence| setting.agent.kill(fence, 10, NEVER_MS).unwrap()).await;
     assert_eq!((outcome.exit, text(&outcome.stdout)), (Exit::Exited(3), "child\nmain\n".into()));
 }

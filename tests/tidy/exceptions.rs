@@ -28,12 +28,6 @@ pub(super) const EXCEPTIONS: &[Exception] = &[
         why: "a table with a line for each request",
     },
     Exception {
-        rule: "function-size",
-        path: "ledger/src/apply.rs",
-        findings: 1,
-        why: "a table with a line for each command",
-    },
-    Exception {
         rule: "banned-word",
         path: "cli/src/without_server.rs",
         findings: 1,

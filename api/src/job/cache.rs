@@ -62,7 +62,7 @@ mod tests {
         for (mut job, is_known) in [
             (job("./s.sh"), true),
             (job("/usr/bin/convert"), true),
-            (job("/work/s.sh").sandbox(), true),
+            (job("/srv/s.sh").sandbox(), true),
             (job("sh s.sh /data/in"), true),
             (job("wc -l /data/in"), true),
             (job("/srv/s.sh"), false),

@@ -62,7 +62,7 @@ impl Journal {
     pub(super) fn of_attempt() -> Result<Self, Fault> {
         let attempt = processes::own_attempt().unwrap_or_default();
         let paths: Vec<PathBuf> = PLACES.into_iter().filter_map(own_directory).map(|it| it.join(&attempt)).collect();
-        let path = paths.iter().find(|path| path.exists()).or(paths.first()).ok_or_else(|| {
+        let path = paths.iter().find(|path| path.try_exists().unwrap_or(true)).or(paths.first()).ok_or_else(|| {
             Fault::other("count the steps of this script", "neither /tmp nor /dev/shm can be written")
                 .hint("Let the job's user write to one of them.")
         })?;

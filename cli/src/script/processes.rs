@@ -31,7 +31,7 @@ pub(super) fn running_attempts() -> BTreeSet<String> {
 }
 
 pub(super) fn is_alive(process: u32) -> bool {
-    Path::new(&format!("/proc/{process}")).exists()
+    Path::new(&format!("/proc/{process}")).try_exists().unwrap_or(true)
 }
 
 /// Whether the attempt has a process besides this one and those above it.

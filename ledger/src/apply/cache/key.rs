@@ -86,9 +86,9 @@ impl<R: Records> Transaction<'_, R> {
             }
         }
         // A secret that is removed and set again begins with version 1, but at another time.
-        let version =
+        let version_of =
             |name: &str| self.read::<SecretRecord>(&tables::secret(demand.team, name)).map(|it| (it.version, it.at));
-        let secrets: Vec<_> = secrets.iter().map(|(variable, name)| (variable, name, version(name))).collect();
+        let secrets: Vec<_> = secrets.iter().map(|(variable, name)| (variable, name, version_of(name))).collect();
         let key = CacheKey::of(&(program, demand.constraints, secrets, origin, output_tail_bytes));
         let key = if unfinished.is_empty() { key } else { CacheKey::of(&(key, unfinished)) };
         let key = if version < CACHE_KEYS_WHOLE { key } else { CacheKey::of(&(key, CONTEXT_WHOLE)) };

@@ -41,18 +41,21 @@ def provider() -> Iterator[Provider]:
 
 @pytest.fixture(scope="module")
 def cluster(provider: Provider, tmp_path_factory: pytest.TempPathFactory) -> Iterator[DevCluster]:
-    """Jobs find programs beside that of their node, so `uv` is put there."""
+    """Jobs of `quorla dev` look in an active virtual environment first, so one with our `uv` hides any other."""
     if sys.version_info < (3, 11):
         leave_out("python", "the agents need Python 3.11")
     here = tmp_path_factory.mktemp("agents")
-    program = shutil.copy(PROGRAM, here / "quorla")
+    (here / "bin").mkdir()
+    (here / "pyvenv.cfg").touch()
     uv = f'SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt exec {Path(sys.executable).with_name("uv")} "$@"'
-    (here / "uv").write_text("#!/bin/sh\n" + (uv if LONG else f'exec {sys.executable} "$2"'))
-    (here / "uv").chmod(0o755)
+    (here / "bin/uv").write_text("#!/bin/sh\n" + (uv if LONG else f'exec {sys.executable} "$2"'))
+    (here / "bin/uv").chmod(0o755)
     (here / "models.toml").write_text('name = "models"\n' + provider.table("smart"))
-    with DevCluster(program=program, settings={"resources.slots": 32}, timeout="5m") as real:
-        real.quorla("apply", here / "models.toml")
-        yield real
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PATH", str(here / "bin"), prepend=os.pathsep)
+        with DevCluster(program=PROGRAM, settings={"resources.slots": 32}, timeout="5m") as real:
+            real.quorla("apply", here / "models.toml")
+            yield real
 
 
 def deploy(cluster: DevCluster, *agents: str) -> str:

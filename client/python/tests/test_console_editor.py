@@ -236,9 +236,7 @@ def test_a_pipeline_is_built_with_the_mouse(page: Page, cluster: Cluster) -> Non
     expect(page.locator(".across .is-good").last).to_contain_text("if step-3 contains hell, after step-3")
 
 
-def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(
-    page: Page, cluster: Cluster, tmp_path: Path
-) -> None:
+def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(page: Page, cluster: Cluster) -> None:
     cluster.quorla("apply", "-", stdin='name = "taken"\ncommand = ["true"]')
     page.goto(f"{cluster.url}/console/editor")
     pasted = "name: taken\nsteps:\n  - name: a\n    command: [ls]\n    atempts: 2\n"
@@ -255,16 +253,19 @@ def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(
     expect(page.locator("h1")).to_have_text("taken exists already")
     assert json.loads(stored(cluster, "taken"))["job"]["command"] == ["true"]
 
+
+def test_an_overlay_is_dropped_only_after_a_warning(page: Page, cluster: Cluster, tmp_path: Path) -> None:
     (overlay := tmp_path / "live.toml").write_text('env.DB = "live"')
-    cluster.quorla("apply", "-", "--overlay", str(overlay), stdin='name = "taken"\ncommand = ["true"]\nenv.DB = "test"')
-    page.goto(f"{cluster.url}/console/editor?name=taken")
-    page.get_by_label("File", exact=True).fill('name = "taken"\ncommand = ["false"]')
+    (file := tmp_path / "layered.toml").write_text('name = "layered"\ncommand = ["true"]\nenv.DB = "test"')
+    cluster.quorla("apply", str(file), "--overlay", str(overlay))
+    page.goto(f"{cluster.url}/console/editor?name=layered")
+    page.get_by_label("File", exact=True).fill('name = "layered"\ncommand = ["false"]')
     page.get_by_role("button", name="Review changes").click()
     expect(page.locator("#status")).to_contain_text("with the overlay live.toml")
-    assert json.loads(stored(cluster, "taken"))["job"]["command"] == ["true"]
+    assert json.loads(stored(cluster, "layered"))["job"]["command"] == ["true"]
     page.get_by_role("button", name="Apply anyway").click()
-    expect(page.locator("#facts")).to_contain_text("Version3")
-    assert json.loads(stored(cluster, "taken"))["job"]["command"] == ["false"]
+    expect(page.locator("#facts")).to_contain_text("Version2")
+    assert json.loads(stored(cluster, "layered"))["job"]["command"] == ["false"]
 
 
 def test_the_text_can_be_downloaded_when_the_node_or_the_login_is_gone(page: Page, cluster: Cluster) -> None:

@@ -109,10 +109,13 @@ export class Runner {
     this.replay.load(records.filter((record) => !isAlarm(record) && record.name !== DEFAULTS_STEP));
     this.defaults.follow(this.exported ?? []);
     this.defaults.load(records);
-    this.#numbering.before = START;
-    setImmediate(() => {
-      this.#numbering.before = UNKNOWN;
-    });
+    // The beginning has a turn to itself too. Otherwise a timer of the function could fire before that turn is over.
+    await new Promise<void>((resolve) =>
+      this.#inOwnTurn(() => {
+        this.#numbering.before = START;
+        resolve();
+      }),
+    );
   }
 
   /** A function that has taken the other branch of a race must not succeed with it either. */
@@ -499,16 +502,20 @@ export class Runner {
 
   /** Each result has a turn of the event loop to itself. So the steps requested in that turn belong to its branch. */
   #ownTurn(resultOf: () => string | undefined): Promise<boolean> {
-    return new Promise((resolve) => {
-      setImmediate(() => {
+    return new Promise((resolve) =>
+      this.#inOwnTurn(() => {
         const before = resultOf();
         this.#numbering.before = before ?? UNKNOWN;
         this.replay.passed.add(this.#numbering.before);
         if (!this.waiting.isOver) resolve(before !== undefined);
-      });
-      setImmediate(() => {
-        this.#numbering.before = UNKNOWN;
-      });
+      }),
+    );
+  }
+
+  #inOwnTurn(begin: () => void): void {
+    setImmediate(begin);
+    setImmediate(() => {
+      this.#numbering.before = UNKNOWN;
     });
   }
 

@@ -2,7 +2,8 @@
 
 The function gets the ends of its steps one at a time, and comes as far as it can after each. While several steps are
 open, the journal notes each end, each wait that the function gives up, and each of its own timers that fires. A later
-attempt gets them in that order, and only then the ends that are new. A function with one step at a time notes nothing.
+attempt gets them in that order, and only then the ends that are new. A function with one step at a time notes nothing,
+except a timer that fires before another of its timers.
 """
 
 from __future__ import annotations
@@ -118,6 +119,11 @@ class Order:
         self._stirred = self._turned = time.monotonic()
         self._timer_ms = 0
         self._timers_in_a_row = 0
+        self._unnoted: list[str] = []
+        """The entries of timers that have fired before another one while no step was open. They matter only to a
+        later step.
+        """
+        self._timers_between_steps = 0
 
     def begin(self, *, is_on: bool) -> None:
         """The function begins in this task."""
@@ -211,6 +217,10 @@ class Order:
         wait.key = step_key(wait.steps[0].place)
         is_late = self._timer_ms > 0 or time.monotonic() - self._stirred > LATE_AFTER
         self._stirred = time.monotonic()
+        if not (wait.key in self.journal.named or wait.steps[0].place.record):
+            for word in self._unnoted:
+                self.journal.add(word, is_choice=True)
+        self._unnoted.clear()
         if wait.key not in self.journal.named:
             if wait.steps[0].place.record and self._cursor < len(self.journal.entries):
                 # It may have been alone the first time, and have led to entries that are still to come.
@@ -359,8 +369,14 @@ class Order:
             self.timers.fire(timer)
 
     def _fire(self, timer: Timer, *, is_new: bool) -> _Next:
-        if self._open and is_new and self._timers_in_a_row < TIMERS_IN_A_ROW_MAX:
-            self._note(f"~{timer.name}:{timer.delay_ms}")
+        word = f"~{timer.name}:{timer.delay_ms}"
+        if self._open:
+            if is_new and self._timers_in_a_row < TIMERS_IN_A_ROW_MAX:
+                self._note(word)
+        elif self._timers_between_steps < TIMERS_IN_A_ROW_MAX and len(self.timers.pending()) > 1:
+            self._timers_between_steps += 1
+            if is_new:
+                self._unnoted.append(word)
         self._timer_ms = max(self._timer_ms, timer.delay_ms, 1)
         self._waiting.activity += 1
         self.timers.fire(timer)
@@ -437,11 +453,25 @@ class Order:
             return _Next.ACTED
         return None
 
-    def _repeat_timer(self, entry: Entry) -> _Next | None:
+    def _repeat_next_timer(self) -> _Next | None:
+        """Repeats the next entry, if no step is open, and it is about a timer that is set."""
+        while not self._open and self._cursor < len(self.journal.entries):
+            entry = self.journal.entries[self._cursor]
+            if not (entry.is_done or self._is_met(entry)):
+                return self._fire_again(entry) if entry.kind == "~" else None
+            self._cursor += 1
+        return None
+
+    def _fire_again(self, entry: Entry) -> _Next | None:
         for timer in self.timers.pending():
             if timer.name == entry.step and abs(timer.delay_ms - entry.ms) <= max(entry.ms / 20, 25):
                 entry.is_done = True
                 return self._fire(timer, is_new=False)
+        return None
+
+    def _repeat_timer(self, entry: Entry) -> _Next | None:
+        if what := self._fire_again(entry):
+            return what
         after = entry.step.partition(".")[0]
         # It may still be set, unless it follows an earlier end.
         entry.is_done = after != self.timers.after and (not after or self._has_ended(after))
@@ -487,6 +517,7 @@ class Order:
         while self._new:
             resolve(self._new.pop(0), None)
         while self._deferred and not self._unnumbered:
-            if not (timer := self._deferred.pop(0)).is_cancelled:
-                return self._fire(timer, is_new=True)
+            if not self._deferred[0].is_cancelled:
+                return self._repeat_next_timer() or self._fire(self._deferred.pop(0), is_new=True)
+            self._deferred.pop(0)
         return self._hand(first) if first else _Next.IDLE

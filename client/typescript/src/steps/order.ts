@@ -2,7 +2,8 @@
 //
 // The function gets the ends of its steps one at a time, and comes as far as it can after each. While several steps are
 // open, the journal notes each end, each wait that the function gives up, and each of its own timers that fires. A later
-// attempt gets them in that order, and only then the ends that are new. A function with one step at a time notes nothing.
+// attempt gets them in that order, and only then the ends that are new. A function with one step at a time notes nothing,
+// except a timer that fires before another of its timers.
 
 import { Changes, within } from "../time.js";
 import { Alarms } from "./alarms.js";
@@ -76,6 +77,9 @@ export class Order {
   #turned = performance.now();
   #timerMs = 0;
   #timersInARow = 0;
+  /** The entries of timers that have fired before another one while no step was open. They matter only to a later step. */
+  #unnoted: string[] = [];
+  #timersBetweenSteps = 0;
 
   constructor(
     readonly journal: Journal,
@@ -94,7 +98,9 @@ export class Order {
   begin(step: StepPosition, isLate: boolean): Wait | undefined {
     if (!this.isOn) return undefined;
     const wait: Wait = { step, key: stepKey(step) };
+    const unnoted = this.#unnoted.splice(0);
     if (!this.journal.named.has(wait.key)) {
+      if (!step.record) for (const word of unnoted) this.journal.add(word, true);
       const waitedMs = Math.max(Math.round(performance.now() - this.#turned), this.#timerMs);
       // A recorded step may have been alone the first time, and have led to entries that are still to come.
       if (step.record && this.#cursor < this.journal.entries.length) this.#unnamed.add(wait);
@@ -251,16 +257,22 @@ export class Order {
   }
 
   #timerIsDue(timer: Timer): void {
+    const isBusy = this.#isRunning || this.#expected.size || this.#pauses || (this.#unnumbered && this.isOn);
     if (this.waiting.isOver) this.timers.fire(timer);
-    else if (this.#isRunning || this.#expected.size || this.#pauses || (this.#unnumbered && this.isOn)) {
+    else if (isBusy || this.#nextTimerEntry()) {
       this.#deferred.push(timer);
       this.#wake();
     } else this.#fire(timer, "new");
   }
 
   #fire(timer: Timer, how: "new" | "early" | "again"): Next {
-    if (this.#open.size && how === "new" && this.#timersInARow < TIMERS_IN_A_ROW_MAX)
-      this.#note(`~${timer.name}:${timer.delayMs}`);
+    const word = `~${timer.name}:${timer.delayMs}`;
+    if (this.#open.size) {
+      if (how === "new" && this.#timersInARow < TIMERS_IN_A_ROW_MAX) this.#note(word);
+    } else if (this.#timersBetweenSteps < TIMERS_IN_A_ROW_MAX && this.timers.pending().length > 1) {
+      this.#timersBetweenSteps++;
+      if (how === "new") this.#unnoted.push(word);
+    }
     this.#hasLostTimer ||= how === "again";
     this.#timerMs = Math.max(this.#timerMs, timer.delayMs);
     this.timers.fire(timer);
@@ -332,10 +344,23 @@ export class Order {
     return "acted";
   }
 
-  #repeatTimer(entry: Entry): Next | undefined {
+  /** The next entry, if no step is open, and it is about a timer that is set. */
+  #nextTimerEntry(): Entry | undefined {
+    const { entries } = this.journal;
+    if (this.#open.size) return undefined;
+    let entry = entries[this.#cursor];
+    while (entry && (entry.isDone || this.#isMet(entry))) entry = entries[++this.#cursor];
+    return entry?.kind === "~" && this.#timerOf(entry) ? entry : undefined;
+  }
+
+  #timerOf(entry: Entry): Timer | undefined {
     const ms = Number(entry.value);
     const fits = ({ name, delayMs }: Timer) => name === entry.step && Math.abs(delayMs - ms) <= Math.max(ms / 20, 25);
-    const timer = this.timers.pending().find(fits);
+    return this.timers.pending().find(fits);
+  }
+
+  #repeatTimer(entry: Entry): Next | undefined {
+    const timer = this.#timerOf(entry);
     const [after = ""] = entry.step.split(".");
     // It may still be set, unless it follows an earlier end.
     entry.isDone = Boolean(timer) || (after !== this.timers.after && (!after || this.#hasEnded(after)));
@@ -374,7 +399,10 @@ export class Order {
     if (expected) return this.#handEarliest(expected);
     for (const wait of this.#new.keys()) this.#release(wait);
     this.#deferred = this.#deferred.filter((timer) => this.timers.isPending(timer));
-    if (this.#deferred[0] && !this.#unnumbered) return this.#fire(this.#deferred[0], "new");
+    if (this.#deferred[0] && !this.#unnumbered) {
+      const entry = this.#nextTimerEntry();
+      return (entry && this.#repeatTimer(entry)) ?? this.#fire(this.#deferred[0], "new");
+    }
     for (const wait of this.#arrived) return this.#handEarliest(wait);
     return "idle";
   }

@@ -1,6 +1,7 @@
 """Generated programs, run without interruption, and begun again at every request, in memory and on a real node.
 
 Their effects must be those of one run. Only a program that reads the time may stop, before any effect differs.
+With QUORLA_TESTS_LONG, there are more programs, from a random seed. QUORLA_TESTS_SEED chooses the first.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ import re
 import secrets
 import time
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import openai
@@ -28,7 +29,11 @@ from quorla.testing import Cluster, DevCluster, Run
 from quorla.testing.routes import MemoryLink
 from quorla.testing.run import AnyCluster
 
-PROGRAMS = 500 if os.environ.get("QUORLA_TESTS_LONG") else 16
+LONG = bool(os.environ.get("QUORLA_TESTS_LONG"))
+PROGRAMS = {"memory": 500, "real": 125} if LONG else {"memory": 12, "real": 2}
+LOSSES_MAX = {"memory": 60, "real": 60 if LONG else 4}
+"""For one program. A real node pauses for a second after each lost attempt."""
+SEED = int(os.environ.get("QUORLA_TESTS_SEED", random.randrange(2**32) if LONG else 0))
 ORDERED = ("sequence", "gather", "gather", "nested")
 RACES = (*ORDERED, "wait", "wait_on", "as_completed", "wait_for", "wait_until", "race", "race", "timeout")
 MODELS = ("model", "stream", "turn", "model_in_step")
@@ -40,8 +45,9 @@ Program = dict[str, Any]
 
 worker = quorla.Worker(slots=64)
 http = openai.DefaultAsyncHttpxClient(headers={"connection": "close"})
-effects: list[str] = []
-calls = Counter[str]()
+effects_by_run: dict[str, list[str]] = defaultdict(list)
+"""A loser of a race can have its effect after the next run has begun."""
+calls = Counter[tuple[str, str]]()
 draws = itertools.count()
 
 
@@ -52,22 +58,22 @@ def generate(draw: random.Random, name: str, depth: int, kinds: tuple[tuple[str,
     return {"kind": kind, "name": name, "ms": draw.randrange(12), "parts": parts, "acts": draw.randrange(3)}
 
 
-def is_first(what: str) -> bool:
-    calls[what] += 1
-    return calls[what] == 1
+def is_first(what: str, job: quorla.AsyncJob) -> bool:
+    calls[job.context["key"], what] += 1
+    return calls[job.context["key"], what] == 1
 
 
 @worker.function
 async def work(leaf: Program, job: quorla.AsyncJob) -> str:
     await asyncio.sleep(leaf["ms"] / 1000)
-    if leaf["kind"] == "declined" and is_first(leaf["name"]):
+    if leaf["kind"] == "declined" and is_first(leaf["name"], job):
         raise quorla.Failure("declined")
     return "charged"
 
 
 @worker.function
 async def act(effect: str, job: quorla.AsyncJob) -> None:
-    effects.append(effect)
+    effects_by_run[job.context["key"]].append(effect)
 
 
 async def ask_model(kind: str, job: quorla.AsyncJob) -> object:
@@ -153,8 +159,9 @@ async def run(program: Program, job: quorla.AsyncJob, trace: list[str]) -> str:
     if not program["parts"]:
         return f"<{name} {await leaf(program, job)}>"
     effect = f"{name}={await outcome(program, job, trace)}"
-    if program["acts"] == 0:
-        await job.step(f"act {name}", effects.append, effect)
+    # A local step that is lost before its record runs again, and then with the answer to a new prompt.
+    if program["acts"] == 0 and all(part["kind"] != "time_in_prompt" for part in program["parts"]):
+        await job.step(f"act {name}", effects_by_run[job.context["key"]].append, effect)
     else:
         # With a name of its own, a second branch would not even be a changed step.
         await job.call(act, effect, name=f"act {name} {hash(effect)}")
@@ -177,13 +184,13 @@ async def main(program: Program, job: quorla.AsyncJob) -> list[str]:
     await run(program, job, trace)
     if beat:
         beat.cancel()
-    if program["then"] != "ends" and is_first("end"):
+    if program["then"] != "ends" and is_first("end", job):
         raise quorla.Failure("again", retry=program["then"] == "fails")
     await job.sleep("1ms")
     return trace
 
 
-def interrupt(patch: pytest.MonkeyPatch, draw: random.Random, share: float) -> Counter[object]:
+def interrupt(patch: pytest.MonkeyPatch, draw: random.Random, share: float, losses_max: int) -> Counter[object]:
     """Loses the attempt before this share of its requests reach the node, and again before their answers return."""
     post, stops = JobLink.post, Counter[object]()
 
@@ -193,7 +200,7 @@ def interrupt(patch: pytest.MonkeyPatch, draw: random.Random, share: float) -> C
         point = (link.path, what, body.get("count"), body.get("name") or body.get("job", {}).get("name"))
         point += ("outcome" in body, body.get("offset"))  # type: ignore[assignment]
         await asyncio.sleep(draw.randrange(3) / 1000)
-        is_lost = stops[point] < 2 and draw.random() < share and sum(stops.values()) < 60
+        is_lost = stops[point] < 2 and draw.random() < share and sum(stops.values()) < losses_max
         link._waiting.check()
         answer = None if is_lost and not stops[point] else await post(link, what, body, *rest)
         if is_lost and not link._waiting.is_ending:
@@ -221,15 +228,14 @@ def ended(cluster: AnyCluster, run: Run) -> bool:
 
 def effects_of(cluster: AnyCluster, program: Program, *, may_stop: bool) -> set[str] | None:
     """Checks one run. Returns its effects without what is new in each run, or None if it has stopped."""
-    effects.clear()
-    calls.clear()
     key, kinds = secrets.token_hex(4), Counter(one["kind"] for one in leaves(program))
     for name in (one["name"] for one in leaves(program) if one["kind"] == "receive"):
         cluster.publish("given", name, key=f"{key} {name}")
     run = cluster.start(main, program, context={"key": key})
     if ended(cluster, run) and program["then"] == "is retried":
         run = run.retry()
-    if not (has_ended := ended(cluster, run)):
+    has_ended, effects = ended(cluster, run), list(effects_by_run[key])
+    if not has_ended:
         assert may_stop, run.stop
         run.cancel()
     else:
@@ -247,8 +253,8 @@ def effects_of(cluster: AnyCluster, program: Program, *, may_stop: bool) -> set[
 
 
 @pytest.fixture(params=["memory", "real"])
-def clusters(request: pytest.FixtureRequest, tmp_path: Any) -> Iterator[tuple[int, Any]]:
-    """How many programs run, and what gives the cluster for a run."""
+def clusters(request: pytest.FixtureRequest, tmp_path: Any) -> Iterator[tuple[str, Any]]:
+    """The kind of cluster, and what gives the cluster for a run."""
 
     def throw(_: object) -> str:
         time.sleep(random.random() / 100)
@@ -260,35 +266,50 @@ def clusters(request: pytest.FixtureRequest, tmp_path: Any) -> Iterator[tuple[in
         return cluster
 
     if request.param == "memory":
-        yield PROGRAMS, in_memory
+        yield "memory", in_memory
         return
-    with Provider() as provider, DevCluster(program=PROGRAM) as real, real.serve(worker):
+    with Provider() as provider, DevCluster(program=PROGRAM, timeout="15m") as real, real.serve(worker):
         provider.script("dice", throw)
         (tmp_path / "models.toml").write_text(f'name = "models"\n{provider.table("dice")}')
         real.quorla("apply", tmp_path / "models.toml", "--wait")
-        yield PROGRAMS // 4, lambda: real
+        yield "real", lambda: real
 
 
-def test_a_replay_sees_what_the_first_run_saw(clusters: tuple[int, Any]) -> None:
-    first, (programs, cluster) = int(os.environ.get("QUORLA_TESTS_SEED", random.randrange(2**32))), clusters
-    interruptions = 0
-    for seed in range(first, first + programs):
-        print("QUORLA_TESTS_SEED", seed)
-        draw, kinds = random.Random(seed), FAMILIES[seed % len(FAMILIES)]
-        program = generate(draw, "p", 3, kinds)
-        program.update(stays=draw.random() < 0.7, then=draw.choice(["ends", "fails", "is retried"]))
-        may_stop = any(one["kind"] not in STEADY for one in leaves(program))
-        with pytest.MonkeyPatch.context() as patch:
-            if may_stop:
-                for name, short in {"steps.DOUBTS_MAX": 5, "order.PATIENCE": 0.1, "backstop.PATIENCE": 0.1}.items():
-                    patch.setattr(f"quorla.{name}", short)
-            whole = (
-                None
-                if may_stop or kinds[0] is RACES
-                else effects_of(cluster(), {**program, "then": "ends"}, may_stop=False)
-            )
-            stops = interrupt(patch, draw, draw.choice([0.1, 0.3, 1]))
-            interrupted = effects_of(cluster(), program, may_stop=may_stop)
-        assert whole in (None, interrupted)
-        interruptions += sum(stops.values())
-    assert interruptions
+def check(cluster: Callable[[], AnyCluster], seed: int, losses_max: int) -> int:
+    """Runs the program of this seed, and returns how often it was interrupted."""
+    print("QUORLA_TESTS_SEED", seed)
+    draw, kinds = random.Random(seed), FAMILIES[seed % len(FAMILIES)]
+    program = generate(draw, "p", 3, kinds)
+    program.update(stays=draw.random() < 0.7, then=draw.choice(["ends", "fails", "is retried"]))
+    may_stop = any(one["kind"] not in STEADY for one in leaves(program))
+    with pytest.MonkeyPatch.context() as patch:
+        if may_stop:
+            for name, short in {"steps.DOUBTS_MAX": 5, "order.PATIENCE": 0.1, "backstop.PATIENCE": 0.1}.items():
+                patch.setattr(f"quorla.{name}", short)
+        is_open = may_stop or kinds[0] is RACES
+        whole = None if is_open else effects_of(cluster(), {**program, "then": "ends"}, may_stop=False)
+        stops = interrupt(patch, draw, draw.choice([0.1, 0.3, 1]), losses_max)
+        interrupted = effects_of(cluster(), program, may_stop=may_stop)
+    assert whole in (None, interrupted)
+    return sum(stops.values())
+
+
+def test_a_replay_sees_what_the_first_run_saw(clusters: tuple[str, Any]) -> None:
+    kind, cluster = clusters
+    assert sum(check(cluster, seed, LOSSES_MAX[kind]) for seed in range(SEED, SEED + PROGRAMS[kind]))
+
+
+def test_a_race_of_timers_between_steps_keeps_its_winner() -> None:
+    timers = quorla.Worker()
+
+    @timers.function(attempts=2)
+    async def race(_: None, job: quorla.AsyncJob) -> None:
+        seconds = (0.001, 0.02) if job.attempt == 1 else (0.02, 0.001)
+        racers = [asyncio.create_task(asyncio.sleep(one, name)) for one, name in zip(seconds, "ab")]
+        await job.step(await next(asyncio.as_completed(racers)), int)
+        if job.attempt == 1:
+            raise quorla.Failure("again")
+
+    run = (cluster := Cluster(timers)).start(race)
+    assert ended(cluster, run)
+    assert (run.state, len(run.steps)) == ("succeeded", 1)

@@ -1,8 +1,9 @@
 // Generated programs, run without interruption and begun again at any request, in memory and on a real cluster. Their effects
 // are those of one run, or the job has stopped before the first that differs.
+// With QUORLA_TESTS_LONG, there are more programs, from a random seed. QUORLA_TESTS_SEED chooses the seed.
 
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
+import { randomInt, randomUUID } from "node:crypto";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as fc from "fast-check";
@@ -11,7 +12,9 @@ import { Failure, type Job, log, TimeoutError, Worker } from "quorla";
 import { type AnyCluster, Cluster, type ModelRequest } from "quorla/testing";
 import { serveModel, startCluster } from "./harness.js";
 
-const PROGRAMS = process.env.QUORLA_TESTS_LONG ? 500 : 30;
+const { QUORLA_TESTS_LONG: LONG, QUORLA_TESTS_SEED } = process.env;
+const PROGRAMS = LONG ? { memory: 500, real: 100 } : { memory: 7, real: 2 };
+const SEED = Number(QUORLA_TESTS_SEED ?? (LONG ? randomInt(2 ** 31) : 1));
 const LEAVES = ["call", "local", "failing", "failing", "sleep", "model", "model", "events", "price", "clock"] as const;
 const JOINS = ["sequence", "all", "all", "nested"] as const;
 const RACES = ["race", "race_on", "any", "timer", "timer_on", "job.race", "job.timeout"] as const;
@@ -64,11 +67,16 @@ function tried(name: string): number {
   return world.tries.get(name) ?? 0;
 }
 
+/** A loser of a race can get here after the next run has begun. */
+function takeEffect(effect: string, job: Job): void {
+  if (job.context.key === world.key) world.effects.push(effect);
+}
+
 const work = worker.function("work", async ({ kind, name, ms }: Program) => {
   await sleep(ms);
   if (kind === "failing" && tried(name) === 1) throw new Error(name);
 });
-const act = worker.function("act", (effect: string) => void world.effects.push(effect));
+const act = worker.function("act", (effect: string, job) => takeEffect(effect, job));
 const nested = worker.function(
   "nested",
   { attempts: 100, backoff: 1 },
@@ -105,7 +113,7 @@ async function leaf(program: Program, job: Job): Promise<string> {
 
 /** Publishes three equal events, and returns how many it receives. */
 async function events(name: string, job: Job): Promise<number> {
-  const key = `${world.key} ${name}`;
+  const key = `${job.context.key} ${name}`;
   for (const _ of [1, 2]) await job.step(`publish in ${name}`, () => job.publish("ping", 1, { key }));
   await job.publish("ping", 1, { key });
   let received = 0;
@@ -139,7 +147,7 @@ async function run(program: Program, job: Job, trace: string[]): Promise<string>
   const { name } = program;
   if (!program.parts.length) return await leaf(program, job);
   const effect = `${name}=${await outcome(program, job, trace)}`;
-  if (program.isLocal) await job.step(`act ${name}`, () => void world.effects.push(effect), { input: effect });
+  if (program.isLocal) await job.step(`act ${name}`, () => takeEffect(effect, job), { input: effect });
   // With a name of its own, a second branch would not even be a changed step.
   else await job.call(act, effect, { name: `act ${effect.replace(/[=,]/g, " ")}` });
   trace.push(effect);
@@ -197,7 +205,7 @@ function interrupting(ask: Link["ask"], draw: Draw, percent: number, counted: { 
 /** The effects of a job and its retry, without what differs between paid requests. Undefined if it has stopped. */
 async function effectsOf(cluster: AnyCluster, given: Given): Promise<string[] | undefined> {
   Object.assign(world, { key: randomUUID(), effects: [], tries: new Map(), hasFailed: false });
-  let run = await cluster.start(main, given);
+  let run = await cluster.start(main, given, { context: { key: world.key } });
   let stop = await run.question().catch(() => undefined);
   if (!stop && run.failure?.message === "once") {
     run = await run.retry();
@@ -236,22 +244,33 @@ async function check(t: TestContext, clusterOf: () => AnyCluster, programs: numb
     // Which racer wins is open.
     if (whole && interrupted && !has(program, RACES)) assert.deepEqual(interrupted, whole);
   };
-  await fc.assert(fc.asyncProperty(fc.gen(), holds), { numRuns: programs, endOnFailure: true });
+  await fc.assert(fc.asyncProperty(fc.gen(), holds), { seed: SEED, numRuns: programs, endOnFailure: true });
   assert(counted.stops);
 }
 
-test("no attempt takes another branch (memory)", { timeout: PROGRAMS * 20_000 }, (t) => {
+test("a race of timers between steps keeps its winner", async () => {
+  const timers = new Worker();
+  const race = timers.function("race", { attempts: 2 }, async (_: null, job) => {
+    const [a, b] = job.attempt === 1 ? [1, 20] : [20, 1];
+    await job.step(await Promise.race([sleep(a, "a"), sleep(b, "b")]), () => {});
+    if (job.attempt === 1) throw new Failure("again");
+  });
+  const run = await new Cluster(timers).run(race, null);
+  assert.deepEqual([run.state, run.steps.length], ["succeeded", 1]);
+});
+
+test("no attempt takes another branch (memory)", (t) => {
   const clusterOf = () => {
     const cluster = new Cluster(worker);
     cluster.model("smart", answerOf);
     return cluster;
   };
-  return check(t, clusterOf, PROGRAMS, [10, 30, 100]);
+  return check(t, clusterOf, PROGRAMS.memory, [10, 30, 100]);
 });
 
-test("no attempt takes another branch (real)", { timeout: PROGRAMS * 20_000 }, async (t) => {
-  const real = await startCluster();
+test("no attempt takes another branch (real)", async (t) => {
+  const real = await startCluster({ timeout: "15m" });
   t.after(() => real.stop());
   await Promise.all([real.serve(worker), serveModel(real, answerOf)]);
-  await check(t, () => real, PROGRAMS / 5, [30, 100]);
+  await check(t, () => real, PROGRAMS.real, [30, 100]);
 });

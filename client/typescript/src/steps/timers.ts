@@ -11,6 +11,7 @@ const FORGOTTEN_MIN = 64;
 /** What Node keeps of a timer. There is no public way to see timers or to hold one back. */
 interface NodeTimer {
   hasRef(): boolean;
+  unref(): void;
   _onTimeout?: ((...given: unknown[]) => void) | null;
   _timerArgs?: unknown[];
   _idleTimeout: number;
@@ -44,6 +45,7 @@ const hook = process.versions.bun
 export class Timers {
   after = "";
   #count = 0;
+  #isClosed = false;
   #set = new Set<Timer>();
   #forgetAt = FORGOTTEN_MIN;
 
@@ -61,6 +63,7 @@ export class Timers {
     const callback = handle._onTimeout;
     if (typeof callback !== "function" || handle._repeat || !handle.hasRef() || known.has(handle)) return;
     known.add(handle);
+    if (this.#isClosed) handle.unref();
     const [within = {}, given = []] = [scope.getStore(), handle._timerArgs];
     const bound = AsyncResource.bind(() => callback.apply(handle, given));
     const run = () => {
@@ -97,6 +100,12 @@ export class Timers {
   pending(): Timer[] {
     for (const timer of this.#set) if (!this.isPending(timer)) this.#set.delete(timer);
     return [...this.#set].filter(({ handle }) => handle.hasRef());
+  }
+
+  /** The attempt is over. What is left of it may wait for ever, so its timers must not keep the process running. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { handle } of this.pending()) handle.unref();
   }
 
   /** Runs its callback. */

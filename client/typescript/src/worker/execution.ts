@@ -72,6 +72,7 @@ export class Execution implements Host {
     this.#exit ??= "dropped";
     runner.close();
     await runner.finished();
+    runner.order.timers.close();
     this.#cancelGrace?.();
     if (waiting.open) this.#abort.abort();
     // Node tells of a rejection only after the function that has left it behind has returned.

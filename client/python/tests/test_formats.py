@@ -87,7 +87,7 @@ definition run nightly
 doctor
 event publish orders 1
 event list
-event replay orders --from 1 --to 1
+event replay orders --from 1 --to 1 --again
 file put $form.toml --name config
 file get done --to got-$form
 file info

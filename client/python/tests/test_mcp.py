@@ -113,7 +113,8 @@ async def test_a_run_takes_parameters_and_a_function_shows_its_schema(cluster: C
     text = (
         'name = "sales"\nparams = { region = "eu" }\ncommand = ["printenv", "QUORLA_PARAM_REGION", "QUORLA_DUE_DATE"]'
     )
-    book = {"name": "book", "description": "Books.", "input_schema": {"type": "string"}, "defaults": {"queue": "trips"}}
+    defaults = {"queue": "trips", "unique": True}
+    book = {"name": "book", "description": "Books.", "input_schema": {"type": "string"}, "defaults": defaults}
     token = cluster.quorla("token", "create", "--role", "worker").strip()
     headers = {"Authorization": f"Bearer {token}"}
     urllib3.request("POST", f"{cluster.url}/v1/functions", json={"functions": [book]}, headers=headers)
@@ -124,7 +125,7 @@ async def test_a_run_takes_parameters_and_a_function_shows_its_schema(cluster: C
         assert "not `cpu`" in (await assistant.refusal("run", definition="sales", options={"cpu": 1}))["message"]
         assert (await assistant.call("overview", of="functions"))["functions"][0]["description"] == "Books."
         shown = await assistant.call("overview", of="functions", function="book")
-        assert (json.loads(shown["input_schema"]), shown["defaults"]) == (book["input_schema"], book["defaults"])
+        assert (json.loads(shown["input_schema"]), shown["defaults"]) == (book["input_schema"], defaults)
 
 
 @TRANSPORTS

@@ -143,6 +143,8 @@ fn missing(place: &str, then: &Value, now: &Value) -> Vec<String> {
             let is_same = now.starts_with(what) && now.ends_with(why);
             if is_same { Vec::new() } else { vec![format!("{place}: {then} was stored, {now} is shown")] }
         }
+        // A warning that was never stored. The step's own job still has `masked`.
+        (Value::String(then), Value::Null) if then.starts_with("later steps get its result with ***") => Vec::new(),
         _ if then == now => Vec::new(),
         _ => vec![format!("{place}: {then} was stored, {now} is shown")],
     }

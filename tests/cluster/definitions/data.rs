@@ -35,7 +35,7 @@ async fn no_definition_gives_stale_results(shell: &Shell) {
         assert_eq!(result_of(shell, "daily/shared").await, "");
     }
     assert!(is_cached(shell, "daily/shared").await);
-    exits(shell, 2, "job run --cache 1d -C /tmp -- true").await.has(&["can't notice changes of /tmp"]);
+    exits(shell, 125, "job run --cache 1d -C /tmp -- true").await.has(&["can't notice changes of /tmp"]);
     for (keys, words) in [
         ("cache = '1d'\nworking_directory = '/tmp'", "can't notice changes of /tmp"),
         ("workspace = 'w'\nfiles = 'set:code'", "workspace_files"),

@@ -65,8 +65,9 @@ test("the examples have correct types", async (t) => {
 });
 
 test("a guide with Python shows TypeScript too", () => {
-  // Most agent frameworks exist only in Python.
-  const guides = readdirSync(join(ROOT, "docs/guides")).filter((name) => name !== "make-an-agent-durable.md");
+  // Django and most agent frameworks exist only in Python.
+  const onlyPython = ["make-an-agent-durable.md", "run-django-tasks.md"];
+  const guides = readdirSync(join(ROOT, "docs/guides")).filter((name) => !onlyPython.includes(name));
   const hasWorkerOrClient = (page: string) => blocks(page, "python").some((block) => block.includes("quorla"));
   const pages = guides.map((name) => `docs/guides/${name}`).filter(hasWorkerOrClient);
   assert.deepEqual(

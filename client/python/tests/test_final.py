@@ -168,7 +168,8 @@ def test_equal_events_and_requests_in_two_steps_are_two(cluster: AnyCluster) -> 
 
 @worker.function
 def announce(key: str, job: Job) -> int:
-    number: int = job.publish("told", 1, key=key)["number"]
+    number = job.publish("told", 1, key=key)["number"]
+    assert number is not None
     effects.append(number)
     again()
     return number

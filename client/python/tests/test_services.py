@@ -26,7 +26,7 @@ def test_the_start_script_of_init_runs_the_command_that_it_is_given(tmp_path: Pa
 
 
 def test_init_django_defines_the_worker_the_web_server_and_the_migration_of_a_project(tmp_path: Path) -> None:
-    init = [PROGRAM, "init", "django", tmp_path]
+    init = [str(PROGRAM), "init", "django", str(tmp_path)]
     assert "has no manage.py" in subprocess.run(init, capture_output=True, text=True, check=False).stderr
     assert not list(tmp_path.iterdir())
     subprocess.run([sys.executable, "-m", "django", "startproject", "my_shop", tmp_path], check=True)

@@ -49,7 +49,7 @@ prove-renewal: build-bench ## certificates that live LIFE, for ten minutes under
 
 prove-failover: build release ## for how long no submit is accepted when leaders die or are cut off (root: it makes namespaces)
 	@$(quorla) bench failover --kills 10
-	@$(in_env) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::failover/)'
+	@$(in_env) $(with_release_program) cargo nextest run --workspace --ignore-default-filter --no-capture -E 'test(/^cluster::failover/)'
 
 prove-growth: JOBS = 1000000
 prove-growth: build-bench ## submits, lists, memory and a restart with JOBS (1000000) waiting jobs and as many ended ones

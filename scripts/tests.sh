@@ -52,6 +52,8 @@ if [ -z "${QUORLA_TESTS_LEFT_OUT:-}" ]; then
     trap 'sort -u "$QUORLA_TESTS_LEFT_OUT"; rm "$QUORLA_TESTS_LEFT_OUT"' EXIT
 fi
 if command -v cargo-nextest >/dev/null; then
+    # A test that is asked for by its name runs, also if it is one of the slow ones.
+    [[ $# = 0 || "$1" = -* ]] || selection+=(--ignore-default-filter)
     # Many tests wait for timeouts of the nodes, so one more than there are processors keeps the machine busy.
     NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} cargo nextest run "${selection[@]}" "$@"
 else

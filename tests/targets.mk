@@ -72,10 +72,10 @@ prove-gradio: build ## Gradio with two instances across an update, from its Pyth
 	@$(with_dev_program) .tools/gradio/bin/python -B tests/gradio/main.py
 
 prove-life: build release ## a cluster grows, loses voters, moves and shrinks under RATE submits a second (root: it makes namespaces)
-	@$(in_env) QUORLA_LIFE_RATE=$(RATE) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::life/)'
+	@$(in_env) QUORLA_LIFE_RATE=$(RATE) $(with_release_program) cargo nextest run --workspace --ignore-default-filter --no-capture -E 'test(/^cluster::life/)'
 
 prove-restore: build release ## JOBS jobs, all disks wiped, and the cluster restored from its backup
-	@$(in_env) QUORLA_RESTORE_JOBS=$(JOBS) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::backup::all_disks/)'
+	@$(in_env) QUORLA_RESTORE_JOBS=$(JOBS) $(with_release_program) cargo nextest run --workspace --ignore-default-filter --no-capture -E 'test(/^cluster::backup::all_disks/)'
 
 prove-upgrade: build release $(if $(QUORLA_TESTS_RELEASED),,released) ## a cluster of the newest release is upgraded, goes back, and finishes an upgrade, each under 10,000 jobs
 	@$(in_env) QUORLA_TESTS_LONG=1 QUORLA_TESTS_RELEASED=$${QUORLA_TESTS_RELEASED:-$$(realpath $(target)/released)} $(with_release_program) \
@@ -95,8 +95,8 @@ prove-archive: build ## a year of jobs on a simulated clock, with leaders that d
 	@$(in_env) QUORLA_TESTS_LONG=1 cargo nextest run --workspace --profile long --no-capture -E 'test(/^contract::archive::in_a_year/)'
 
 prove-discovery: build ## a real Prometheus finds and scrapes the instances of a service
-	@$(in_env) QUORLA_TESTS_EXPECT=prometheus cargo nextest run --workspace -E 'test(/^cluster::services::prometheus/)'
+	@$(in_env) QUORLA_TESTS_EXPECT=prometheus cargo nextest run --workspace --ignore-default-filter -E 'test(/^cluster::services::prometheus/)'
 
 prove-graph: JOBS = 1000
 prove-graph: build release ## a random graph of JOBS jobs (1000), and the leader killed every 5 seconds
-	@$(in_env) QUORLA_GRAPH_JOBS=$(JOBS) $(with_release_program) cargo nextest run --workspace --no-capture -E 'test(/^cluster::graphs::no_job/)'
+	@$(in_env) QUORLA_GRAPH_JOBS=$(JOBS) $(with_release_program) cargo nextest run --workspace --ignore-default-filter --no-capture -E 'test(/^cluster::graphs::no_job/)'

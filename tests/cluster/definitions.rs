@@ -5,8 +5,8 @@ mod nightly;
 mod noticed;
 mod warned;
 
-use quorla_client::worker::{Failure, Job, Worker};
 use quorla_client::Cause;
+use quorla_client::worker::{Failure, Job, Worker};
 use quorla_tests::command::Shell;
 use quorla_tests::eventually::eventually;
 use quorla_tests::trial::{Trial, settings};

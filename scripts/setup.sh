@@ -90,7 +90,7 @@ rocksdb=$tools/rocksdb-$(sed -n '/^name = "librocksdb-sys"/{n;s/.*+\(.*\)"/\1/p}
 
 want_rocksdb() {
     [ -d "$rocksdb/link" ] && return 0
-    has micromamba || { say "no micromamba to install RocksDB with: it is compiled, which takes about 15 minutes more"; return 0; }
+    has micromamba || { say "no micromamba to install RocksDB with: it is compiled, which takes about 13 minutes more"; return 0; }
     [ -e "$rocksdb-failed" ] && { say "RocksDB could not be installed, and is compiled (rm .tools/${rocksdb##*/}-failed to try again)"; return 0; }
     say "installing RocksDB from conda-forge into .tools/${rocksdb##*/}, so that it need not be compiled"
     install_rocksdb && return 0

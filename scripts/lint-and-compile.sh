@@ -3,4 +3,7 @@
 # pass of `cargo clippy` over all dependencies. Warnings are errors.
 #
 # It needs bash: dash drops variables with a hyphen in their name, such as cargo's CARGO_BIN_EXE_quorla-remote.
+#
+# Huge pages make the compiler about a tenth faster in a virtual machine.
+export MALLOC_CONF=thp:always,metadata_thp:always
 exec clippy-driver "$@" --deny warnings

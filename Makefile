@@ -71,8 +71,10 @@ check: fmt-check ## the quick checks: formatting, and lints and tests of the pac
 test: ## everything that must pass, with the time of each stage (.ci/run runs this)
 	@scripts/stages.sh
 
-test-long: docs ## before a release: the Rust tests with more work, more seeds and the slowest ones; also takes TEST=name
-	@$(in_env) QUORLA_TESTS_LONG=1 QUORLA_SIM_SEEDS=$(SEEDS) NEXTEST_PROFILE=long scripts/tests.sh $(TEST)
+test-long: export QUORLA_TESTS_LONG = 1
+test-long: docs ## before a release: also the slow tests, with more work and more seeds; TEST=name runs only such Rust tests
+	@$(in_env) QUORLA_SIM_SEEDS=$(SEEDS) NEXTEST_PROFILE=long scripts/tests.sh $(TEST)
+	@$(if $(TEST),,$(MAKE) --keep-going test-python test-typescript)
 
 fmt: setup ## format the tree
 	@$(in_env) cargo fmt --all
@@ -99,7 +101,7 @@ doctest: setup
 
 tests: setup ## the Rust tests; TEST=name builds and runs only those with this in their name, CRATE=ledger those of a crate
 	@echo '--- tests'
-	@$(in_env) QUORLA_TESTS_PACKAGES='$(addprefix quorla-,$(CRATE))' scripts/tests.sh $(TEST)
+	@$(in_env) QUORLA_SIM_SEEDS=250 QUORLA_TESTS_PACKAGES='$(addprefix quorla-,$(CRATE))' scripts/tests.sh $(TEST)
 
 test-python: lint-python build ## the Python client and the console, against clusters of their own
 	@echo '--- the Python client and the console'

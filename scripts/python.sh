@@ -2,7 +2,8 @@
 # Runs Python in a venv in .tools/, which gets the library and the packages of its tests from PyPI.
 #
 #   python.sh lint              checks format, lints and types
-#   python.sh test              tests the library and the console with the program QUORLA_TESTS_PROGRAM
+#   python.sh test              tests the library and the console with the program QUORLA_TESTS_PROGRAM. The slow
+#                               tests run only if QUORLA_TESTS_LONG is set
 #   python.sh only ARGUMENTS    runs pytest with these arguments
 #   python.sh api               tests the HTTP API against its OpenAPI document
 #   python.sh laptop REMOTE     times the way from a laptop to two clusters, with the command line without the server
@@ -77,7 +78,10 @@ case "$what" in
         MYPYPATH=tests "$python" -m mypy --cache-dir "$venv/mypy" --no-error-summary --python-version 3.11 "${ops[@]}"
         "$python" -m mypy --cache-dir "$venv/mypy" --no-error-summary --python-version 3.11 "$linux"
         ;;
-    test) "$python" -m pytest --numprocesses 3 --dist loadfile --no-loadscope-reorder ;;
+    test)
+        [ -n "${QUORLA_TESTS_LONG:-}" ] || quick=(-m 'not slow')
+        "$python" -m pytest "${quick[@]}" --numprocesses 3 --dist loadfile --no-loadscope-reorder --durations 10
+        ;;
     only) "$python" -m pytest "${@:2}" ;;
     prepare) ;;
     api) "$python" tests/api.py ;;

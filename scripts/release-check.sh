@@ -37,8 +37,6 @@ export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/lint-and-compile.sh
 scripts/stages.sh long test-ops package try-packages \
     "prove-linux DEB=$packages/quorla_${version}_amd64.deb REMOTE=$packages/remote/quorla" </dev/null \
     || object "a stage has failed"
-QUORLA_TESTS_LONG=1 QUORLA_TESTS_PROGRAM=$(realpath "${CARGO_TARGET_DIR:-target}/debug/quorla") \
-    scripts/python.sh only tests/test_released.py || object "a page of the last release's manual does not work"
 
 [ "$wrong" = 0 ] || exit 1
 say "$version is ready. docs/internals/RELEASING.md has the next steps"

@@ -3,18 +3,18 @@
 # lines show the result and the time of each stage, and the tests that were left out.
 #
 #   stages.sh                    the stages of `make test`
-#   stages.sh long [STAGE...]    the same with `test-long` in place of `tests`, and with these stages after the build.
+#   stages.sh long [STAGE...]    the same with the tests of `test-long`, and with these stages after the build.
 #                                A stage is a target and its variables, such as 'prove-linux DEBIAN=13'
 #
 # QUORLA_TESTS_BEGAN, in seconds since 1970, adds the time that the caller has spent to the stage `setup`.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 case "${1:-}" in
-    '') stages=(deny tests) ;;
-    long) stages=("${@:2}" deny docs test-long) ;;
+    '') stages=(deny tests test-python test-typescript) ;;
+    long) stages=("${@:2}" deny test-long) ;;
     *) echo 'usage: stages.sh [long [STAGE...]]' >&2; exit 1 ;;
 esac
-stages+=(doctest test-python test-typescript test-api)
+stages+=(doctest test-api)
 records=$(mktemp -d) || exit
 began=${QUORLA_TESTS_BEGAN:-$EPOCHSECONDS}
 export QUORLA_TESTS_LEFT_OUT=$records/left-out
@@ -41,9 +41,9 @@ report() {
 }
 trap report EXIT
 
-# These stages get the processor time that the build leaves unused.
+# These stages get the processor time that the build leaves unused, and enough besides to end before it.
 beside_the_build() {
-    renice --priority 19 "$BASHPID" >/dev/null
+    renice --priority 5 "$BASHPID" >/dev/null
     for target in test-packages lint-python; do note='beside the build' stage "$target"; done
 }
 

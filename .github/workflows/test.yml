@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 permissions:
   contents: read
 concurrency:
@@ -28,6 +30,18 @@ jobs:
         env:
           # The script adds the other needs that it finds met. These must not go missing when a runner changes.
           QUORLA_TESTS_EXPECT: chromium,curl,history,images,namespaces,nginx,node,prometheus,python,sandbox,systemd,tmux
+
+  long:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/tools
+      - run: CARGO_PROFILE_DEV_DEBUG=0 make test-long
 
   containers:
     runs-on: ubuntu-24.04

@@ -8,7 +8,7 @@ from needs import require
 collect_ignore = ["frameworks"]
 """test_frameworks.py runs these."""
 
-SLOWEST_FILES = {"test_formats.py", "test_frameworks.py", "test_manual.py", "test_released.py"}
+SLOWEST_FILES = {"test_frameworks.py", "test_manual.py", "test_released.py"}
 
 
 def pytest_configure() -> None:

@@ -25,6 +25,8 @@ from provider import Provider, Reply
 
 from quorla.testing import DevCluster
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[3]
 LONG = bool(os.environ.get("QUORLA_TESTS_LONG"))
 CHROMIUM = shutil.which("chromium")

@@ -130,6 +130,7 @@ def test_calls_with_a_key_keep_their_order_whatever_their_size(cluster: Cluster,
         assert asyncio.run(send())[-1] == "01234567"
 
 
+@pytest.mark.slow
 def test_jobs_of_a_workspace_keep_their_order_whatever_their_size(cluster: Cluster) -> None:
     async def send() -> list[quorla.JobId]:
         async with quorla.AsyncClient(cluster.url, cluster.token) as client:

@@ -43,6 +43,7 @@ def build(project: Path) -> None:
 
 
 @pytest.mark.needs("node", "chromium")
+@pytest.mark.slow
 def test_a_turn_with_an_approval_and_a_chart_survives_a_reload_and_a_killed_node(tmp_path: Path) -> None:
     project = tmp_path / "support"
     build(project)

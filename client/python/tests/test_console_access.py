@@ -234,6 +234,7 @@ def test_a_login_is_hidden_from_scripts_and_the_api_and_ends_with_its_token(site
     assert visitor.get("/").headers["location"] == "/console/login"
 
 
+@pytest.mark.slow
 def test_ten_thousand_jobs_are_paged_and_are_one_row_of_what_is_stuck(site: Site) -> None:
     viewer = site.visitors["viewer"]
     site.cluster.quorla("queue", "pause", "many", "--reason", "the database is down")

@@ -89,6 +89,7 @@ def test_a_queue_is_paused_with_the_keyboard_and_typing_survives_updates(page: P
         assert client.wait(job, PATIENCE)["state"] == "succeeded"
 
 
+@pytest.mark.slow
 def test_output_stays_whole_when_the_node_dies_and_pages_need_no_leader(page: Page, tmp_path: Path) -> None:
     with Cluster(nodes=3) as cluster:
         client = log_in(page, cluster)
@@ -121,6 +122,7 @@ def test_output_stays_whole_when_the_node_dies_and_pages_need_no_leader(page: Pa
         expect(page.locator("h1")).to_have_text("1 of 3 nodes is up")
 
 
+@pytest.mark.slow
 def test_text_from_users_is_text_on_every_page(page: Page) -> None:
     with Cluster() as cluster:
         client = log_in(page, cluster)
@@ -172,6 +174,7 @@ def test_text_from_users_is_text_on_every_page(page: Page) -> None:
         assert len(whole.body()) == 10_000_001 + len(EVIL.encode())
 
 
+@pytest.mark.slow
 def test_a_session_is_watched_and_typed_in(page: Page) -> None:
     with Cluster() as cluster:
         client = log_in(page, cluster)

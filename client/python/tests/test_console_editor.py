@@ -94,6 +94,7 @@ def add_step(page: Page, name: str, script: str) -> None:
     has_text(page, f'name = "{name}"')
 
 
+@pytest.mark.slow
 def test_a_pipeline_is_built_with_the_keyboard_and_its_failed_step_is_found(page: Page, cluster: Cluster) -> None:
     page.goto(f"{cluster.url}/console/editor")
     type_in(page, "#f-name", "release")
@@ -204,6 +205,7 @@ def test_the_editor_works_without_scripts(cluster: Cluster) -> None:
     assert json.loads(stored(cluster, "plain"))["steps"][1]["job"]["command"] == ["sh", "-c", "echo a\necho b"]
 
 
+@pytest.mark.slow
 def test_a_pipeline_is_built_with_the_mouse(page: Page, cluster: Cluster) -> None:
     page.goto(f"{cluster.url}/console/editor")
     page.get_by_label("Name", exact=True).fill("clicked")
@@ -236,6 +238,7 @@ def test_a_pipeline_is_built_with_the_mouse(page: Page, cluster: Cluster) -> Non
     expect(page.locator(".across .is-good").last).to_contain_text("if step-3 contains hell, after step-3")
 
 
+@pytest.mark.slow
 def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(page: Page, cluster: Cluster) -> None:
     cluster.quorla("apply", "-", stdin='name = "taken"\ncommand = ["true"]')
     page.goto(f"{cluster.url}/console/editor")
@@ -254,6 +257,7 @@ def test_a_pasted_file_is_checked_converted_and_replaces_no_other_definition(pag
     assert json.loads(stored(cluster, "taken"))["job"]["command"] == ["true"]
 
 
+@pytest.mark.slow
 def test_an_overlay_is_dropped_only_after_a_warning(page: Page, cluster: Cluster, tmp_path: Path) -> None:
     (overlay := tmp_path / "live.toml").write_text('env.DB = "live"')
     (file := tmp_path / "layered.toml").write_text('name = "layered"\ncommand = ["true"]\nenv.DB = "test"')
@@ -268,6 +272,7 @@ def test_an_overlay_is_dropped_only_after_a_warning(page: Page, cluster: Cluster
     assert json.loads(stored(cluster, "layered"))["job"]["command"] == ["false"]
 
 
+@pytest.mark.slow
 def test_the_text_can_be_downloaded_when_the_node_or_the_login_is_gone(page: Page, cluster: Cluster) -> None:
     page.goto(f"{cluster.url}/console/editor")
     page.context.set_offline(True)
@@ -282,6 +287,7 @@ def test_the_text_can_be_downloaded_when_the_node_or_the_login_is_gone(page: Pag
     assert download.value.path().read_text() == "# an hour of work"
 
 
+@pytest.mark.slow
 def test_axe_finds_no_serious_fault(page: Page, cluster: Cluster) -> None:
     client = quorla.Client(cluster.url, cluster.token)
     steps = [{"name": name, "job": quorla.job([name])} for name in ["true", "false", "ls"]]

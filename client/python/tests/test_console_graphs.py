@@ -12,7 +12,7 @@ from playwright.sync_api import Page, expect
 
 import quorla
 
-pytestmark = pytest.mark.needs("chromium")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium")]
 
 LIVE = """
 name = "live"

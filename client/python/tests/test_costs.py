@@ -80,6 +80,7 @@ def billed(provider: Provider) -> Decimal:
     return Decimal(sum(request.output_tokens for request in provider.requests)) / 10
 
 
+@pytest.mark.slow
 def test_200_requests_stay_within_a_budget_for_50_over_two_killed_leaders(tmp_path: Path) -> None:
     """An answer costs 1, and its worst case 2. Each leader dies while the provider holds answers back."""
     with Provider() as provider, Cluster(5) as cluster, ThreadPoolExecutor(200) as pool:

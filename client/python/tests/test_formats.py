@@ -260,6 +260,7 @@ def fault(ran: subprocess.CompletedProcess[str], form: str) -> str | None:
     return f"it is not only ids: {ran.stdout}" if form == "id" and "\t" in ran.stdout else None
 
 
+@pytest.mark.slow
 def test_each_command_prints_each_format(shell: Shell) -> None:
     lines = [f"-o $form {line}" for line in COMMANDS.strip().splitlines()]
     lines += [f"job run -- quorla -o $form {line}" for line in IN_JOBS]

@@ -281,6 +281,7 @@ def test_threads_find_their_steps_in_any_order(client: Client, worker: Worker) -
     assert runs == [1, 2, 3]
 
 
+@pytest.mark.slow
 def test_calls_with_one_key_keep_their_order(client: Client, worker: Worker) -> None:
     seen: list[int] = []
 

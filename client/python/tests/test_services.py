@@ -126,6 +126,7 @@ class Shop:
         return [(one["version"], one["jobs"], one["instances"]) for one in self.client.service("shop")["versions"]]
 
 
+@pytest.mark.slow
 def test_orders_wait_across_deploys_and_a_killed_leader_are_charged_once_and_need_no_old_instance(
     tmp_path: Path,
 ) -> None:

@@ -232,6 +232,7 @@ def test_a_session_outlives_the_leader_that_it_was_opened_through() -> None:
         assert shown(cluster, "job", "info", "dev")["attempts_total"] == 1
 
 
+@pytest.mark.slow
 def test_viewers_are_told_of_a_lost_node_and_only_a_resume_command_runs_elsewhere() -> None:
     with Cluster(3) as cluster, Window(cluster.environment()) as plain, Window(cluster.environment()) as resuming:
         cluster.quorla("node", "drain", "n1")

@@ -15,7 +15,7 @@ from browser import watched_page
 from playwright.sync_api import Page, expect
 from sources import ROOT
 
-pytestmark = pytest.mark.needs("chromium", "node")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "node")]
 
 BUILT = ROOT / "target/site/html"
 GUIDE = "docs/guides/update-a-service/"

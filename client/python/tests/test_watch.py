@@ -8,6 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from cluster import PATIENCE, PROGRAM, tries
 
 from quorla.testing import DevCluster
@@ -15,6 +16,7 @@ from quorla.testing import DevCluster
 WAITING = "waiting for changes"
 
 
+@pytest.mark.slow
 def test_each_change_is_deployed_and_no_mistake_ends_the_watch(tmp_path: Path) -> None:
     project = tmp_path / "shop"
     worker, service, overlay, log = (project / name for name in ["worker.py", "service.toml", "dev/1.toml", "log"])

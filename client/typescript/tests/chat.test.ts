@@ -13,7 +13,7 @@ import { lastAssistantMessageIsCompleteWithApprovalResponses as sendAutomaticall
 import { QuorlaTransport } from "quorla/chat";
 import type { DevCluster } from "quorla/testing";
 import { backend } from "./chat-backend.js";
-import { directoryWith, eventually, listen, Process, PYTHON, ROOT, startCluster } from "./harness.js";
+import { directoryWith, eventually, listen, Process, PYTHON, ROOT, SLOW, startCluster } from "./harness.js";
 
 const calls = (...tools: [string, object][]) => ({ text: "One moment.", tools });
 const refund = (order: number): [string, object] => ["refund", { order }];
@@ -272,7 +272,7 @@ test("a chat", async (t) => {
   };
   try {
     for (const [language, start] of Object.entries(backends))
-      await t.test(`with a backend in ${language}`, async (t) => {
+      await t.test(`with a backend in ${language}`, language === "Python" ? SLOW : {}, async (t) => {
         const setup = { ...browser(gateway, await start(t)), cluster, site };
         for (const [claim, check] of claims) await t.test(claim, () => check(setup));
       });

@@ -18,6 +18,8 @@ export const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
 export const ROOT = join(PACKAGE, "../..");
 export const PROGRAM = process.env.QUORLA_TESTS_PROGRAM ?? "";
 export const PYTHON = process.env.QUORLA_TESTS_PYTHON ?? "python3";
+/** The options of a test that only `make test-long` runs. */
+export const SLOW = { skip: !process.env.QUORLA_TESTS_LONG && "make test-long runs it" };
 /** Only what hangs takes as long. */
 const PATIENCE_MS = 120_000;
 /** The exit code of `scripts/needs.sh` for a test that may be left out. */

@@ -20,6 +20,7 @@ import {
   PYTHON,
   ROOT,
   read,
+  SLOW,
   startCluster,
 } from "./harness.js";
 
@@ -152,7 +153,7 @@ test("a TypeScript project sends what its nodes need, even if git ignores that",
   assert.equal((await client.putFiles(cwd)).digest, sent.digest);
 });
 
-test("quorla init writes a Python project that runs", async (t) => {
+test("quorla init writes a Python project that runs", SLOW, async (t) => {
   const cwd = join(directoryWith(t), "shop");
   await cluster.quorla("init", "python", cwd);
   assert.match(await new Process(t, [PYTHON, "-m", "pytest"], { cwd }).output(), /2 passed/);

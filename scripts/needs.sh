@@ -23,6 +23,7 @@ declare -A needs=(
     [clock]='x86-64, and a kernel that lets a process change its vDSO'
     [curl]='curl 7.82 or later'
     [dpkg]='dpkg-deb'
+    [firefox]='Firefox as firefox-esr'
     [git]='git'
     [history]='a git history with the commits of all releases'
     [images]='umoci, skopeo and docker-registry'
@@ -47,6 +48,7 @@ probe_cargo-deny() { has cargo-deny; }
 probe_chromium() { has chromium; }
 probe_curl() { [[ $(curl --help all) == *--json* ]]; }
 probe_dpkg() { has dpkg-deb; }
+probe_firefox() { has firefox-esr; }
 probe_git() { has git; }
 probe_images() { has umoci skopeo docker-registry; }
 probe_network() { probe_root && has nsenter && unshare --net ip link add probe type veth; }

@@ -178,6 +178,12 @@ pub struct Work {
     /// The files that its workspace was last given, if its own differ from them (R162).
     #[serde(default)]
     pub workspace_given: Option<Vec<quorla_api::JobFiles>>,
+    /// Whether its `HOME` is beside its directory, because all of that is saved (R210).
+    #[serde(default)]
+    pub has_separate_home: bool,
+    /// Whether it is a run of a trial. Its key, state and origin are then those of the past job (R235).
+    #[serde(default)]
+    pub is_trial: bool,
 }
 
 impl Work {
@@ -189,7 +195,7 @@ impl Work {
 
 impl From<JobSpec> for Work {
     fn from(spec: JobSpec) -> Self {
-        let has_default_limit = spec.program.options.has_stronger_defaults();
+        let has_default_limit = spec.program.options.has_default_limits();
         let is_call = spec.demand.calls_function();
         Self {
             program: spec.program,
@@ -215,6 +221,8 @@ impl From<JobSpec> for Work {
             context: if is_call { spec.context } else { BTreeMap::new() },
             has_file_times: false,
             workspace_given: None,
+            has_separate_home: false,
+            is_trial: false,
         }
     }
 }

@@ -5,6 +5,8 @@
 pub enum Approval {
     /// No tool.
     None,
+    /// The tool that answers the questions of jobs, which are meant for people.
+    Answers,
     /// The tools that change or end something that exists. Those that start jobs need none.
     Destructive,
     /// All tools that change something.
@@ -13,13 +15,14 @@ pub enum Approval {
 
 impl Approval {
     /// All values.
-    pub const ALL: [Self; 3] = [Self::None, Self::Destructive, Self::Changes];
+    pub const ALL: [Self; 4] = [Self::None, Self::Answers, Self::Destructive, Self::Changes];
 
     /// Its name in flags and in the configuration.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::None => "none",
+            Self::Answers => "answers",
             Self::Destructive => "destructive",
             Self::Changes => "changes",
         }

@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-pub use budget::{Budget, BudgetMet, BudgetScope, BudgetWarning, ParseBudgetError, Period};
+pub use budget::{Budget, BudgetMet, BudgetScope, BudgetWarning, EACH_VALUE, ParseBudgetError, Period};
 pub use day::{Day, ParseDayError, Since};
 pub use money::{Money, ParseMoneyError, Price};
 pub use view::{BudgetPage, BudgetView, Cost, CostReport, CostRow, Spent};
@@ -143,7 +143,7 @@ pub struct RemoveBudget {
 /// Which budgets are listed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BudgetsQuery {
-    /// Only those of this scope.
+    /// Only those of this scope. For the value of a label, also those that it gets as one of each value.
     pub scope: Option<BudgetScope>,
     /// `next` of the previous page, or 0.
     pub from: u32,

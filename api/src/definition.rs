@@ -32,7 +32,7 @@ pub use trigger::{ClusterEvent, Hook, HookOptions, HookScheme, Missed, Schedule,
 pub use view::{
     Cause, DefinitionApplied, DefinitionHistory, DefinitionKind, DefinitionNote, DefinitionPage, DefinitionSummary,
     DefinitionView, DueTime, DueTimes, EventPublished, EventRun, Noted, Origin, RunStepState, RunStepView, RunSummary,
-    SkipReason,
+    SetPin, SkipReason,
 };
 
 use crate::job::{JobRequest, When};

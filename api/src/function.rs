@@ -66,6 +66,9 @@ pub struct FunctionDescription {
     /// Settings for all calls that don't have their own.
     #[serde(default)]
     pub defaults: FunctionDefaults,
+    /// Whether its past calls may run again in trials. Its code outside of steps must then have no effects.
+    #[serde(default)]
+    pub trials: bool,
 }
 
 /// The result of storing descriptions.

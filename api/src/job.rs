@@ -53,6 +53,7 @@ pub use read::{Place, ReadJobError};
 pub use sandbox::ImageRef;
 pub use secrets::check_job_secrets;
 pub use tty::{Tty, WindowSize};
+pub use wall::Isolation;
 pub use workspace::{JobWorkspace, KEY_AND_WORKSPACE, OTHER_FILES, OTHER_FILES_HINT, WorkspaceFiles, WorkspaceVersion};
 
 use crate::cost::Budget;
@@ -207,15 +208,16 @@ pub struct JobRequest {
     /// Runs it even if the cache has a result, and replaces that. Default: false.
     #[serde(default)]
     pub no_cache: bool,
-    /// Runs it in a sandbox: it sees its own directory and processes, and of the node only `/usr` and a few files of `/etc`.
-    /// Default: false, unless `network` or `image` needs one.
+    /// Runs it in a sandbox, as code that is not trusted: it sees its own directory and processes, and of the node only `/usr` and
+    /// a few files of `/etc`. It has default limits, and can use only what it was given. Default: false, unless `network` needs one.
     #[serde(default)]
     pub sandbox: bool,
-    /// The network that it can use: `host`, `none`, `cluster`, or a list of hosts. All but `host` imply a sandbox.
-    /// Default: `host`.
+    /// The network that it can use: `host`, `none`, `cluster`, `public`, or a list of hosts. All but `host` imply a sandbox.
+    /// Default: `cluster` with `sandbox`, otherwise `host`.
+    #[schemars(transform = network::remove_default)]
     #[serde(default)]
     pub network: Network,
-    /// The image whose files it sees in place of the node's. Implies a sandbox. Default: none.
+    /// The image whose files it sees in place of the node's. For code that is not trusted, add `sandbox`. Default: none.
     #[serde(default)]
     pub image: Option<Box<ImageRef>>,
     /// Sets `OPENAI_BASE_URL` and `OPENAI_API_KEY`, so that OpenAI's clients use the models of the cluster. Default: false.
@@ -238,7 +240,7 @@ pub struct JobRequest {
     #[schemars(skip)]
     #[serde(default)]
     pub hosts: Vec<AllowedHost>,
-    /// With the network `cluster` or a list of hosts: the functions that it may call as steps. Default: none.
+    /// In a sandbox: the functions that it may call as steps. Default: none.
     #[schemars(length(max = crate::limits::ALLOWED_FUNCTIONS_MAX))]
     #[serde(default)]
     pub allow_functions: Vec<String>,
@@ -247,8 +249,7 @@ pub struct JobRequest {
     #[schemars(length(min = 1, max = crate::limits::FILES_NAME_BYTES_MAX))]
     #[serde(default)]
     pub workspace: Option<String>,
-    /// Whether its system calls are filtered, as in a container. True implies a sandbox, and default limits on memory and
-    /// processes. Default: only in a sandbox with the network `cluster`, a list of hosts or a workspace.
+    /// Whether its system calls are filtered, as in a container. True implies `sandbox`. Default: in a sandbox or an image.
     #[serde(default)]
     pub seccomp: Option<bool>,
     /// While an equal job waits or runs, no job is created, and the caller gets that one. Equal jobs have the same queue, name,
@@ -267,6 +268,11 @@ pub struct JobRequest {
     /// leaves it as it is. Default: files that differ from those last given are refused.
     #[serde(default)]
     pub workspace_files: Option<WorkspaceFiles>,
+    /// Whether [`Network::Host`] was asked for, and is not only the default. [`JobRequest::network`] sets it. In JSON, `network`
+    /// is then `host`, and otherwise a sandbox leaves that member out.
+    #[schemars(skip)]
+    #[serde(default)]
+    pub names_host_network: bool,
 }
 
 one_member::impl_serde!(JobRequest);

@@ -33,6 +33,9 @@ pub enum KeyRequest {
         of: FunctionKey,
         /// How fresh the answer must be.
         read: ReadLevel,
+        /// Only calls before this one are listed.
+        #[serde(default)]
+        before: Option<JobId>,
     },
     /// Reads a state.
     State {
@@ -82,6 +85,9 @@ pub struct ChangeState {
     pub to: Option<u64>,
     /// Repeating the request with the same key has no further effect.
     pub idempotency_key: Option<String>,
+    /// Refuses unless this is the newest version of the state.
+    #[serde(default)]
+    pub if_version: Option<u64>,
 }
 
 /// A page of keys.

@@ -66,6 +66,7 @@ mod terminal;
 pub mod text;
 mod token_limits;
 mod trace;
+mod trial;
 mod value;
 // For the server and the command line; not part of the client's stable interface.
 #[doc(hidden)]
@@ -115,5 +116,6 @@ pub use team::*;
 pub use terminal::*;
 pub use token_limits::*;
 pub use trace::*;
+pub use trial::*;
 pub use value::*;
 pub use view::*;

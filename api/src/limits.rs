@@ -178,6 +178,10 @@ pub const RATE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
 pub const BREAKER_FAILURES_MAX: u32 = 1_000;
 /// Steps that one job may request, those of its earlier attempts and of the jobs that it retries included.
 pub const STEPS_MAX: u32 = 10_000;
+/// Past jobs in one trial.
+pub const TRIAL_JOBS_MAX: u32 = 1_000;
+/// Runs and scores that one trial has at a time.
+pub const TRIAL_RUNS_AT_ONCE: usize = 8;
 /// Bytes of an answer to a question.
 pub const ANSWER_BYTES_MAX: usize = 4 * 1024;
 /// Answers that a question allows, and names of tokens whose holders may answer it.
@@ -331,6 +335,8 @@ pub const LIST_LABELS_MAX: usize = 8;
 pub const QUEUES_LISTED_MAX: usize = 256;
 /// Groups of stuck jobs in one answer.
 pub const STUCK_GROUPS_MAX: usize = 50;
+/// Jobs of one group of stuck jobs that are listed.
+pub const STUCK_JOBS_LISTED_MAX: usize = 1_000;
 /// Open questions in one answer.
 pub const QUESTIONS_LISTED_MAX: usize = 100;
 /// Minutes that the activity of a cluster is counted for.
@@ -557,7 +563,7 @@ pub const IMAGES_LABEL: &str = "quorla.sandbox.images";
 /// The variable that tells a program that it is in a sandbox.
 pub const SANDBOX_VARIABLE: &str = "QUORLA_SANDBOX";
 
-// The limits of sandboxes that have the stronger defaults, and name none (R128).
+// The limits of sandboxes for code that is not trusted, if they name none (R128).
 
 /// Bytes of memory. It is at most half of the node's memory, and at least what the job reserves.
 pub const SANDBOX_MEMORY_BYTES_DEFAULT: u64 = 4 << 30;
@@ -632,6 +638,8 @@ pub const TEAM_GROUPS_MAX: usize = 16;
 pub const TEAM_GROUP_BYTES_MAX: usize = 256;
 /// The label of nodes that give each team a user of its own. Other nodes run jobs of teams only in sandboxes (R77).
 pub const TEAMS_LABEL: &str = "quorla.teams";
+/// The label of nodes that make sandboxes, but still can't keep teams apart, and so take only jobs of `default` (R77).
+pub const ONE_TEAM_LABEL: &str = "quorla.one-team";
 
 // The bounds of traces.
 

@@ -90,6 +90,21 @@ pub struct ModelProvider {
     pub reasoning_reserve: Option<u32>,
     /// Whether its embeddings can stand in for those of the first provider, although its `model` differs. Default: false.
     pub same_embeddings: bool,
+    /// The prices of a request whose prompt has more than so many tokens. Empty if they are the same for all. Default:
+    /// budgets count twice the price above 200,000 tokens.
+    #[schemars(with = "Option<BTreeMap<String, Price>>")]
+    pub price_above: Option<BTreeMap<u32, Price>>,
+    /// The prices of each `service_tier` or `speed` that has its own. Default: budgets refuse those that cost extra.
+    pub tier_prices: BTreeMap<String, Price>,
+    /// What a million tokens of the input of its tool for images cost. Default: as other input.
+    pub image_input_price: Option<Money>,
+    /// What a million tokens of the output of that tool cost. Default: as other output.
+    pub image_output_price: Option<Money>,
+    /// What a thousand of its web searches cost. Default: unknown.
+    pub web_search_price: Option<Money>,
+    /// The most that its own tools, or a compaction, may add to the cost of a request. Budgets count it in advance.
+    /// Default: they refuse such requests.
+    pub tool_reserve: Option<Money>,
 }
 
 /// A format of requests and answers. None is ever translated into another.
@@ -144,7 +159,9 @@ impl ModelProvider {
     pub fn speaks(&self, endpoint: ModelEndpoint) -> bool {
         let format = match endpoint {
             ModelEndpoint::Chat | ModelEndpoint::Embeddings => ModelFormat::Chat,
-            ModelEndpoint::Responses => ModelFormat::Responses,
+            ModelEndpoint::Responses | ModelEndpoint::ResponseTokens | ModelEndpoint::Compaction => {
+                ModelFormat::Responses
+            }
             ModelEndpoint::Messages | ModelEndpoint::CountTokens => ModelFormat::Anthropic,
         };
         let speaks_openai = self.format.is_empty() || self.format.contains(&ModelFormat::Openai);
@@ -194,6 +211,12 @@ impl Default for ModelProvider {
             audio_output_price: None,
             reasoning_reserve: None,
             same_embeddings: false,
+            price_above: None,
+            tier_prices: BTreeMap::new(),
+            image_input_price: None,
+            image_output_price: None,
+            web_search_price: None,
+            tool_reserve: None,
         }
     }
 }

@@ -158,6 +158,7 @@ impl Request {
             Self::JobUrl(request) => request.operation(),
             Self::Erasure(request) => request.operation(),
             Self::Exec(request) => request.operation(),
+            Self::Trial(request) => request.operation(),
 
             Self::Events(query) => {
                 of_team("wait_events", "read events", Repeatable, Clients, within(query.timeout_ms, query.read))
@@ -211,6 +212,7 @@ impl Request {
             }
             Self::RevokeKey(_) => of_cluster("revoke_key", "revoke a key", Changes, Admins, AtOnce),
             Self::CreateToken(_) => of_team("create_token", "create a token", Changes, Admins, AtOnce),
+            Self::Login(_) => of_team("change_login", "log in or out", Changes, Anyone, AtOnce),
             Self::Tokens => of_team("list_tokens", "list the tokens", Repeatable, Observers, AtOnce),
             Self::RevokeToken(_) => of_team("revoke_token", "revoke a token", Changes, Admins, AtOnce),
         }
@@ -248,7 +250,7 @@ impl Operation {
             TokenRole::Client => matches!(self.access, Anyone | Clients | Submitters),
             TokenRole::Worker => matches!(self.access, Anyone | Clients | Submitters | Workers),
             TokenRole::Node => matches!(self.access, Anyone | Nodes),
-            TokenRole::Viewer => matches!((self.effect, self.access), (Repeatable, Anyone | Clients | Observers)),
+            TokenRole::Viewer => matches!((self.effect, self.access), (_, Anyone) | (Repeatable, Clients | Observers)),
             TokenRole::Operator => matches!(self.access, Anyone | Clients | Submitters | Observers | Operators),
         }
     }

@@ -22,6 +22,13 @@ pub enum OverviewRequest {
         /// Whether each queue is also counted by itself.
         by_queue: bool,
     },
+    /// Lists the jobs of a [`StuckGroup`] of paused jobs, of jobs that no node or worker can take, or of failed undos.
+    StuckLike {
+        /// One of them.
+        job: JobId,
+        /// How fresh the answer must be.
+        read: ReadLevel,
+    },
 }
 
 /// The reply to the [`OverviewRequest`] with the same name.
@@ -33,6 +40,8 @@ pub enum OverviewReply {
     Questions(OpenQuestions),
     /// To `Activity`.
     Activity(Activity),
+    /// To `StuckLike`: at most `limits::STUCK_JOBS_LISTED_MAX`, and none if that job is not stuck.
+    StuckLike(Vec<JobId>),
 }
 
 /// The jobs that can't continue until a person acts. Jobs that wait for their turn, a slot or a limit are not stuck.
@@ -147,7 +156,7 @@ impl OverviewRequest {
     #[must_use]
     pub const fn operation(&self) -> Operation {
         let (name, attempt) = match self {
-            Self::Stuck(_) => ("list_stuck", "list the jobs that are stuck"),
+            Self::Stuck(_) | Self::StuckLike { .. } => ("list_stuck", "list the jobs that are stuck"),
             Self::Questions(_) => ("list_questions", "list the open questions"),
             Self::Activity { .. } => ("activity", "count the jobs of the last hour"),
         };

@@ -188,6 +188,12 @@ pub enum Reply {
     ChangedJobs(crate::bulk::ChangedJobs),
     /// To a request about a command inside a running job.
     Exec(crate::exec::ExecReply),
+    /// To `Login`. False if `Close` was made with a token itself, which stays valid.
+    LoginChanged(bool),
+    /// To `RevokeToken` with `dry_run`.
+    TokenWork(Box<crate::view::TokenWork>),
+    /// To a request about a trial.
+    Trial(crate::trial::TrialReply),
 }
 
 /// The server's greeting.

@@ -23,7 +23,7 @@ pub use list::{ListOrder, ListQuery, QueuesQuery};
 pub use members::{RemoveNode, SetVoters};
 pub use node::{DrainNode, LabelNode, NodeQuery, NodeWait};
 pub use output::{FollowQuery, LogsQuery};
-pub use token::{CreateToken, Join, RevokeToken};
+pub use token::{CreateToken, Join, LoginRequest, RevokeToken};
 pub use trust::{RevokeKey, RotateAuthority};
 pub use worker::{
     CallEnd, CallOutcome, CallOutput, CallProgress, CallWrite, OpenWorker, Progress, ReportOutput, ReportWork,
@@ -211,6 +211,10 @@ pub enum Request {
     ChangeJobs(Box<crate::bulk::ChangeJobs>),
     /// Something about a command inside a running job.
     Exec(crate::exec::ExecRequest),
+    /// Begins or ends a login to the console.
+    Login(LoginRequest),
+    /// Something about a trial of past calls.
+    Trial(crate::trial::TrialRequest),
 }
 
 /// The caller, and its protocol version.

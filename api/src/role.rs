@@ -26,6 +26,12 @@ pub enum TokenRole {
 }
 
 impl TokenRole {
+    /// Whether a token with this role can submit jobs and apply definitions.
+    #[must_use]
+    pub const fn can_own_work(self) -> bool {
+        !matches!(self, Self::Node | Self::Viewer)
+    }
+
     /// The stable text, as in JSON.
     #[must_use]
     pub const fn as_str(self) -> &'static str {

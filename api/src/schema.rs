@@ -72,6 +72,8 @@ mod tests {
         let priority = schema.pointer("/properties/priority").unwrap();
         assert_eq!(priority["default"], 50, "{priority}");
         assert_eq!(priority["maximum"], 100, "{priority}");
+        let network = schema.pointer("/properties/network").unwrap();
+        assert_eq!(network.get("default"), None, "it depends on `sandbox`");
         assert_eq!(schema.pointer("/additionalProperties"), Some(&false.into()), "unknown fields are refused");
     }
 

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 pub use view::{
     GatewayView, InstanceAddress, InstanceFailure, InstanceState, InstanceView, LoggedRequest, ServiceChanged,
-    ServiceEndpoints, ServicePage, ServiceState, ServiceSummary, ServiceVersion, ServiceView, TrafficMinute,
-    UpdateView,
+    ServiceEndpoints, ServicePage, ServiceState, ServiceSummary, ServiceVersion, ServiceView, TrafficGap,
+    TrafficMinute, UpdateView,
 };
 
 use crate::ids::RequestId;

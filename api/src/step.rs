@@ -182,6 +182,9 @@ pub struct StepView {
     /// What its job has spent, with its own steps.
     #[serde(default)]
     pub cost: Option<Box<Cost>>,
+    /// For an undo that has failed or was skipped: whether a retry of it has succeeded since.
+    #[serde(default)]
+    pub is_mended: bool,
 }
 
 /// Where and when a step runs.

@@ -35,6 +35,6 @@ pub use notification::{NotificationState, NotificationTry, NotificationView};
 pub use output::{GapReason, OutputGap, OutputPage, OutputPiece, OutputPlace, OutputRecord, OutputStream};
 pub use queue::{PauseView, QueueFlow, QueuePage, QueueView, Tripped};
 pub use terms::JobTerms;
-pub use token::{CreatedToken, TokenView};
+pub use token::{CreatedToken, TokenView, TokenWork, WorkNames};
 pub use trust::{AuthorityView, Certificate, NodeCertificate, RevokedKey, RootState, RootView, Trusted};
 pub use worker::{Call, ValueLimits, WorkOrder, WorkPage, WorkerView};

@@ -17,7 +17,7 @@ use futures::{StreamExt as _, stream};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use quorla_client::limits::{APPLY_IN_FLIGHT_MAX, IDEMPOTENCY_KEY_BYTES_MAX, SHORT_NAME_BYTES_MAX};
 use quorla_client::{ApplyTerms, Client, Definition, DefinitionApplied, DefinitionKindRef, Error, ErrorCode, Trigger};
-use quorla_definitions::{Change, changes};
+use quorla_definitions::{Change, applied_changes};
 use serde_json::{Value, json};
 
 use crate::exit::Exit;
@@ -265,10 +265,7 @@ impl AppliedFile<'_> {
     }
 
     fn changes(&self) -> Vec<Change> {
-        match self.answer.changed {
-            true => changes(self.answer.previous.as_ref(), &self.file.definition),
-            false => Vec::new(),
-        }
+        applied_changes(&self.answer, &self.file.definition)
     }
 
     fn warnings(&self) -> impl Iterator<Item = String> {

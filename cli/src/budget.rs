@@ -13,6 +13,7 @@ use crate::output::{Document, Output, Table, date, json, printed};
 use crate::session::{Connected, Session};
 
 const SET_EXAMPLES: &str = "Examples:\n  quorla budget set --label customer=acme 5/day\n  \
+    quorla budget set --label 'customer=*' 5/day   each customer that has no daily budget of its own\n  \
     quorla budget set --queue reviews 20/day:wait\n  quorla budget set --token ci 100/month\n  \
     quorla budget set --team shop 1000/month       the whole team\n  quorla budget set --job last 10\n\n\
     Days and months are in UTC. A new budget counts what was spent earlier in its period. A request that would exceed \
@@ -39,7 +40,7 @@ pub(crate) enum BudgetCommand {
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub(crate) struct BudgetScopeFlags {
-    /// Select the jobs with this label
+    /// Select the jobs with this label; the value * stands for each value, separately
     #[arg(short, long, value_name = "NAME=VALUE", value_parser = label)]
     label: Option<(String, String)>,
     /// Select the jobs of this queue
@@ -144,7 +145,7 @@ async fn remove(remove: Remove, connected: &Connected, output: &Output) -> Resul
     }
     let asked = RemoveBudget { request_id: client.draw_request_id(), scope: scope.clone(), period, idempotency_key };
     let (checked, mut present) = try_out(client, CostRequest::RemoveBudget(asked), &scope, period).await?;
-    present.retain(|view| period.is_none_or(|period| period == view.budget.period));
+    present.retain(|view| !view.from_each && period.is_none_or(|period| period == view.budget.period));
     if present.is_empty() {
         return Err(checked.refusal(ErrorCode::NotFound, "there is no such budget").into());
     }
@@ -159,10 +160,12 @@ async fn try_out(
     scope: &BudgetScope,
     period: Option<Period>,
 ) -> Result<(DryRun, Vec<BudgetView>), Fault> {
+    let is_removal = matches!(request, CostRequest::RemoveBudget(_));
     let checked = DryRun::of(client, &Request::Cost(request)).await?;
     let present = client.budgets(Some(scope.clone())).await?;
     let is_fixed = |view: &BudgetView| view.fixed && period.is_none_or(|period| period == view.budget.period);
-    if present.iter().any(is_fixed) && client.welcome().await?.has_team() {
+    if present.iter().filter(|view| !is_removal || !view.from_each).any(is_fixed) && client.welcome().await?.has_team()
+    {
         return Err(checked.refusal(ErrorCode::Denied, "an administrator of the cluster has set this budget").into());
     }
     Ok((checked, present))
@@ -181,12 +184,15 @@ impl BudgetScopeFlags {
 fn document(budgets: &[BudgetView]) -> Document {
     let mut table = Table::new(["FOR", "BUDGET", "SPENT", "RESERVED", "USED", "WAITING", "UNTIL", "SET_BY"]);
     for view in budgets {
+        let scope = format!("{}{}", view.scope, if view.from_each { " (from *)" } else { "" });
+        // Each value has its own spending.
+        let of_one = |text: String| if view.scope.is_each() { "-".to_owned() } else { text };
         table.row([
-            view.scope.to_string(),
+            view.team.as_ref().map_or_else(|| scope.clone(), |team| format!("{scope} ({team})")),
             view.budget.to_string(),
-            view.spent.shown(),
-            view.reserved.shown(),
-            format!("{} %", view.spent.percent_of(view.budget.amount)),
+            of_one(view.spent.shown()),
+            of_one(view.reserved.shown()),
+            of_one(format!("{} %", view.spent.percent_of(view.budget.amount))),
             view.waiting.to_string(),
             view.until_ms.map_or_else(|| "-".to_owned(), date),
             quorla_client::words::who(&view.set_by),

@@ -7,6 +7,7 @@ mod files;
 mod finding;
 mod ledger;
 mod pools;
+mod sandboxes;
 mod services;
 mod teams;
 mod zones;

@@ -200,6 +200,7 @@ mod tests {
             left_out_steps: Vec::new(),
             kept_failures: Vec::new(),
             has_reused_turns: false,
+            retried_by: None,
             cost: None,
             continues: None,
             continued_as: None,

@@ -37,6 +37,7 @@ mod stuck;
 mod submit;
 pub(crate) mod terms;
 mod tree;
+mod trial;
 mod url;
 mod value;
 pub(crate) mod wait;
@@ -88,6 +89,9 @@ pub(crate) enum JobCommand {
     /// Print a job with the inputs and results of its steps, for a test that replays it
     #[command(after_help = export::EXAMPLES)]
     Export(JobSelector),
+    /// Run past calls again without effects, on today's code or another model, and report what differs
+    #[command(after_help = trial::EXAMPLES)]
+    Trial(trial::Trial),
     /// Explain why a job does not run yet, where it runs, or how it ended
     #[command(after_help = explain::EXAMPLES)]
     Explain(JobSelector),
@@ -151,6 +155,7 @@ pub(crate) async fn run(command: JobCommand, session: &Session, output: &Output)
         JobCommand::Result(which) => value::run(&which, ValuePart::Result, session, output).await,
         JobCommand::Explain(which) => explain::run(&which, session, output).await,
         JobCommand::Export(which) => export::run(&which, session, output).await,
+        JobCommand::Trial(trial) => trial::run(trial, session, output).await,
         JobCommand::Wait(wait) => wait::run(&wait, session, output).await,
         JobCommand::Logs(logs) => logs::run(&logs, session, output).await,
         JobCommand::Url(url) => url::run(url, session, output).await,

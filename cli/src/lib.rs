@@ -57,6 +57,7 @@ pub mod session;
 mod stall;
 pub mod starting;
 pub mod stop;
+mod survey;
 mod team;
 mod terminal;
 pub mod token;

@@ -19,9 +19,9 @@ pub(crate) struct Mcp {
     /// Refuse all changes, even if the profile allows them
     #[arg(long)]
     read_only: bool,
-    /// Which tools need a person's approval: destructive means answer, cancel, pause and apply; changes adds run and
-    /// retry
-    #[arg(long, value_parser = approval(), default_value = "none", value_name = "TOOLS")]
+    /// Which tools need a person's approval: answers means the tool answer; destructive adds cancel, pause and apply;
+    /// changes adds run and retry
+    #[arg(long, value_parser = approval(), default_value = "answers", value_name = "TOOLS")]
     approval: Approval,
 }
 

@@ -1,13 +1,17 @@
 //! `quorla token`: manages tokens, which give access without a certificate.
 
+use std::io::IsTerminal as _;
+
 use clap::{Args, Subcommand, ValueEnum};
 use quorla_client::words::who;
 use quorla_client::{
-    Client, DEFAULT_TEAM, RequestRate, Token, TokenLimits, TokenOptions, TokenRole, TokenTerms, TokenView,
+    Client, DEFAULT_TEAM, RequestRate, Token, TokenLimits, TokenOptions, TokenRole, TokenTerms, TokenView, TokenWork,
+    WorkNames,
 };
 use quorla_definitions::value::{bytes, span_ms};
 use serde_json::json;
 
+use crate::confirm::confirm;
 use crate::exit::Exit;
 use crate::fault::Fault;
 use crate::number::between;
@@ -23,6 +27,12 @@ const CREATE_EXAMPLES: &str = "Examples:\n  quorla token create --name ci --expi
     cluster stores only a digest of it. Tokens of administrators also expire after 24 hours, unless --expires says \
     otherwise; when none is left, `quorla cluster reset-admin-token` creates one.";
 
+const REVOKE_EXAMPLES: &str = "Examples:\n  quorla token revoke ci\n  quorla token revoke carl --dry-run\n  \
+    quorla token revoke carl --transfer-to ops\n\n\
+    The token's jobs can no longer make requests or get secrets, and its schedules, events and webhooks start nothing. Its \
+    services keep serving. --transfer-to also works after the revocation. NAME includes the expired and replaced tokens of \
+    that name or person.";
+
 const LIFE_MS_DEFAULT: u64 = 24 * 60 * 60 * 1000;
 /// Maximum number of tokens that a message names.
 const NAMED_MAX: usize = 10;
@@ -35,8 +45,8 @@ pub(crate) enum TokenCommand {
     /// List the tokens with their role, their expiry, their holder and their limits
     #[command(after_help = "Examples:\n  quorla token list\n  quorla token list -o json")]
     List,
-    /// Revoke a token on every node, and close its connections
-    #[command(after_help = "Example:\n  quorla token revoke ci")]
+    /// Revoke a token, end the rights of its jobs, and pause its schedules
+    #[command(after_help = REVOKE_EXAMPLES)]
     Revoke(Revoke),
 }
 
@@ -100,6 +110,15 @@ pub(crate) struct Revoke {
     /// Name of the token
     #[arg(value_name = "NAME")]
     name: String,
+    /// Hand its jobs, definitions and services to this token, and stop nothing
+    #[arg(long, value_name = "TOKEN")]
+    transfer_to: Option<String>,
+    /// Only show its jobs, definitions and services
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask before its work is stopped
+    #[arg(short, long)]
+    yes: bool,
 }
 
 pub(crate) async fn run(command: TokenCommand, session: &Session, output: &Output) -> Result<Exit, Fault> {
@@ -119,14 +138,70 @@ pub(crate) async fn run(command: TokenCommand, session: &Session, output: &Outpu
             print(&made, "its holder logs in with: quorla login TOKEN", output)
         }
         TokenCommand::List => printed(output, &rows(&client.tokens().await?, until), Exit::OK),
-        TokenCommand::Revoke(Revoke { name }) => {
-            let revoked = client.revoke_token(&name).await?;
-            output.say(format!("quorla: the token {name} is revoked"));
-            if revoked.role != TokenRole::Node {
-                tell_leftovers(&client, &revoked, output).await;
-            }
-            printed(output, &rows(std::slice::from_ref(&revoked), |_| "revoked".to_owned()), Exit::OK)
-        }
+        TokenCommand::Revoke(arguments) => revoke(arguments, &client, output).await,
+    }
+}
+
+/// Only a person at a terminal is asked: a script that revokes a token must not fail because that token has work.
+async fn revoke(arguments: Revoke, client: &Client, output: &Output) -> Result<Exit, Fault> {
+    let Revoke { name, transfer_to, dry_run, yes } = arguments;
+    let to = transfer_to.as_deref();
+    let work = client.token_work(&name, to).await;
+    if dry_run {
+        let work = work?;
+        tell_work(&work, &name, to, output);
+        output.say(format!("quorla: the token {name} would be revoked"));
+        return printed(output, &Document { json: json(&work), table: Table::pairs(), ids: vec![name] }, Exit::OK);
+    }
+    work.iter().for_each(|work| tell_work(work, &name, to, output));
+    let stops =
+        to.is_none() && work.as_ref().is_ok_and(|work| work.is_revocable && work.jobs.count + work.triggers.count > 0);
+    if stops
+        && !yes
+        && std::io::stdin().is_terminal()
+        && !confirm(output, &format!("quorla: revoke the token {name}?"))?
+    {
+        return Err(Fault::new(
+            Exit::OTHER,
+            "not_confirmed",
+            "revoke a token: it was not confirmed; the token stays valid",
+        ));
+    }
+    let revoked = match to {
+        Some(to) => client.transfer_token(&name, to).await?,
+        None => client.revoke_token(&name).await?,
+    };
+    output.say(format!("quorla: the token {name} is revoked"));
+    // A node of an older release can't list the work. That must not keep a token valid.
+    if let Err(error) = work {
+        output
+            .say(format!("warning: its jobs and definitions could not be listed, and may keep their rights: {error}"));
+    }
+    if stops {
+        output.say(format!("quorla: to let its work continue: quorla token revoke {name} --transfer-to TOKEN"));
+    }
+    if revoked.role != TokenRole::Node {
+        tell_leftovers(client, &revoked, output).await;
+    }
+    printed(output, &rows(std::slice::from_ref(&revoked), |_| "revoked".to_owned()), Exit::OK)
+}
+
+/// Says what a revocation does to the jobs, definitions and services of a token.
+fn tell_work(work: &TokenWork, name: &str, transfer_to: Option<&str>, output: &Output) {
+    let kinds = [
+        ("jobs", &work.jobs, "will lose their tokens and get no secrets"),
+        ("definitions", &work.triggers, "will be paused"),
+        ("services", &work.services, "keep serving, but the jobs that they submit get no tokens or secrets"),
+    ];
+    for (kind, WorkNames { count, names }, stopped) in kinds.into_iter().filter(|(_, all, _)| all.count > 0) {
+        let effect = match transfer_to {
+            Some(to) => format!("will go to {to}"),
+            None if work.is_revocable => stopped.to_owned(),
+            None => "keep running, because `quorla cluster upgrade finish` has not been run".to_owned(),
+        };
+        let more = Some(count.saturating_sub(names.len() as u64)).filter(|more| *more > 0);
+        let more = more.map_or_default(|more| format!(" and {more} more"));
+        output.say(format!("quorla: these {kind} of {name} {effect}: {}{more}", names.join(", ")));
     }
 }
 
@@ -194,7 +269,6 @@ async fn tell_leftovers(client: &Client, revoked: &TokenView, output: &Output) {
         }
         Err(error) => output.say(format!("warning: other tokens of {holder} may stay valid: {error}")),
     }
-    output.say("quorla: its jobs and definitions keep running; see docs/reference/access.md#offboard-a-person");
 }
 
 /// The default settings of a token with this role.

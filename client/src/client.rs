@@ -37,6 +37,7 @@ mod submit;
 mod teams;
 mod terminals;
 mod tokens;
+mod trials;
 mod trust;
 mod upload;
 

@@ -120,8 +120,8 @@ impl Transfer {
         self.lock().is_stopped = true;
     }
 
-    /// Lists and hashes a directory or a single file, without a cluster. With `ignore`, a directory's `.git`, `.env*`, `.DS_Store` and what
-    /// `.gitignore` or `.quorlaignore` names are skipped.
+    /// Lists and hashes a directory or a single file, without a cluster. With `ignore`, a directory's `.git`, `.env*`, credentials, and what
+    /// git or `.quorlaignore` excludes are skipped.
     ///
     /// # Errors
     /// [`Error::Files`].

@@ -271,6 +271,7 @@ impl Worker {
             let opening = OpenWorker {
                 schedules: own.map(|(name, schedule)| (name.clone(), schedule.clone())).collect(),
                 reads_files: true,
+                runs_trials: false,
                 sources: Some(sources.filter_map(|it| Some((it.name.clone(), it.source.clone()?))).collect()),
                 worker: RequestId::from_u128(0),
                 name,

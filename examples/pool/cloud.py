@@ -30,6 +30,7 @@ def machine(wanted: Path, ending: threading.Event) -> None:
             # A machine of its own would need none of the following.
             "QUORLA__NODE__BIND": "127.0.0.1:0",
             "QUORLA__HTTP__BIND": "127.0.0.1:0",
+            "QUORLA__RESOURCES__RUN_AS_DEFAULT": "",  # Jobs run as you, as in `quorla dev`.
             "QUORLA__RESOURCES__SLOTS": "2",
             "QUORLA__RESOURCES__CPU": "1",
             "QUORLA__RESOURCES__MEMORY": "1GiB",

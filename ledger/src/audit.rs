@@ -65,6 +65,32 @@ pub enum AuditCommand {
         /// The attempt and the command, with the job's secrets masked.
         detail: String,
     },
+    /// Begins or ends a login of a token. Naturally idempotent.
+    ChangeLogin {
+        /// The token, whose holder asks.
+        token: TokenId,
+        /// The digest of the login's secret.
+        login: TokenId,
+        /// Whether the login is valid from now on.
+        is_open: bool,
+    },
+    /// Revokes tokens of one name, and ends the rights of their jobs and definitions or hands these on (R213, R214).
+    RevokeWithWork(Box<WorkRevocation>),
+}
+
+/// See [`AuditCommand::RevokeWithWork`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WorkRevocation {
+    /// Who asks.
+    pub by: Principal,
+    /// The team in which the name was looked up.
+    pub team: TeamId,
+    /// The name, for the audit log.
+    pub name: String,
+    /// Valid or removed tokens, at most [`crate::limits::REVOKED_TOKENS_MAX`].
+    pub tokens: Vec<TokenId>,
+    /// The valid token that gets their work.
+    pub successor: Option<TokenId>,
 }
 
 /// Both ends of the log. It is not part of the meta record, which every entry writes.

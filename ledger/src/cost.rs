@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 pub use budget::{BudgetId, BudgetRecord, Recheck};
 pub use job::{AttemptSpending, Booking, ChargeRecord, JobSpending, OpenCharge, Payer, PeriodTally};
-pub use sums::{DayHead, SumKey, SumLine, SumRecord, Tally};
+pub use sums::{DayHead, Spenders, SumKey, SumLine, SumRecord, Tally};
 
 use crate::{
     command::{Command, Request},

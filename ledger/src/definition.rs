@@ -180,7 +180,7 @@ pub enum DefinitionRefusal {
         /// That step.
         step: String,
     },
-    /// The run has a retry already. Only that retry knows which steps have run since.
+    /// The job has a retry already. For a run, only that retry knows which steps have run since.
     RunWasRetried {
         /// The retry.
         by: JobId,

@@ -5,6 +5,7 @@
 
 mod files;
 mod jobs;
+mod links;
 mod pass;
 
 pub use pass::{Pass, Preview};
@@ -131,6 +132,8 @@ pub enum ErasureStep {
     },
     /// Removes the subject, and gives the erasure the next round.
     Finish,
+    /// Removes the inputs of these kept events, which then start and wake nothing; at most [`crate::limits::EXPIRED_KEPT_MAX`].
+    EraseEvents(Vec<u64>),
 }
 
 /// Sums that one command merges.

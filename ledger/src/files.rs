@@ -225,6 +225,9 @@ pub struct NameRecord {
     /// The files that these versions were given, oldest first. Empty for a name of an older release.
     #[serde(default)]
     pub given: Vec<GivenFiles>,
+    /// Whether the jobs that use it as their workspace have their `HOME` elsewhere. False for a name of an older release (R210).
+    #[serde(default)]
+    pub has_separate_home: bool,
 }
 
 /// A version of a named set.

@@ -75,6 +75,12 @@ pub struct KeptEvent {
     /// For each definition that has runs for it which are live or have succeeded: how many (R171).
     #[serde(default)]
     pub handled_by: BTreeMap<String, u32>,
+    /// The job that has published it, if it has an input (R215).
+    #[serde(default)]
+    pub publisher: Option<JobId>,
+    /// Whether its input was erased. It keeps its position, because a topic has no gaps, but starts and wakes nothing.
+    #[serde(default)]
+    pub is_erased: bool,
 }
 
 /// The positions of the events that a topic has. A topic without events has no record.
@@ -181,7 +187,8 @@ impl KeptEvent {
     /// Whether it may start a version of a definition later, as it could have when it was published.
     #[must_use]
     pub fn may_start(&self, template: &crate::definition::Template) -> bool {
-        self.from.as_ref() != Some(&template.definition.name)
+        !self.is_erased
+            && self.from.as_ref() != Some(&template.definition.name)
             && self.limits.as_ref().is_none_or(|limits| crate::apply::scope::covers(self.by, limits, template))
     }
 }

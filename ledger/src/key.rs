@@ -103,6 +103,16 @@ impl<'n> FunctionKey<'n> {
 }
 
 impl KeyRecord {
+    /// R220: checks the condition of a change that is meant for a certain version of the state.
+    ///
+    /// # Errors
+    /// If another version is the newest one.
+    pub fn check_version(&self, expected: Option<u64>) -> Result<(), crate::reply::Refusal> {
+        let Some(expected) = expected.filter(|expected| *expected != self.version) else { return Ok(()) };
+        let why = format!("the state is at version {}, not {expected}", self.version);
+        Err(crate::reply::Refusal::SpecIsInvalid(SpecFault::Invalid(why)))
+    }
+
     /// The numbers of the versions that are kept.
     #[must_use]
     pub fn versions(&self) -> RangeInclusive<u64> {

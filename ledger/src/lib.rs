@@ -58,6 +58,7 @@ pub mod team;
 pub mod terminal;
 pub mod token;
 mod trace;
+pub mod trial;
 pub mod trust;
 pub mod units;
 pub mod version;

@@ -360,10 +360,14 @@ pub const CERTIFICATE_LIFE_MAX: Millis = Millis(366 * 24 * 3_600 * 1_000);
 pub const REVOKED_FOR_MAX: Millis = Millis(CERTIFICATE_LIFE_MAX.0 + 24 * 3_600 * 1_000);
 /// Tokens that have neither expired nor been revoked; a further one is refused.
 pub const TOKENS_MAX: usize = 1_024;
+/// Logins of one token; a further one ends the oldest.
+pub const TOKEN_LOGINS_MAX: usize = 32;
 /// Tokens that one command expires. Each takes up to three records.
 pub const EXPIRED_TOKENS_MAX: usize = 320;
 /// Records of each kind of principal without a token.
 pub const PRINCIPALS_KEPT_MAX: usize = 16_384;
+/// Tokens of one name that one command revokes. Each touches up to three records.
+pub const REVOKED_TOKENS_MAX: usize = 256;
 
 /// Lease of a node over its attempts.
 pub const LEASE_TTL: Millis = Millis(10_000);

@@ -11,7 +11,7 @@ use std::{
     collections::{BTreeMap, BinaryHeap},
 };
 
-use quorla_api::limits::{SANDBOX_LABEL, TEAMS_LABEL};
+use quorla_api::limits::{ONE_TEAM_LABEL, SANDBOX_LABEL, TEAMS_LABEL};
 
 use crate::{
     defect::Defect,
@@ -22,7 +22,7 @@ use crate::{
     reply::Rejection,
     spec::{Constraint, Demand, Lack, Resources},
     team::Resource,
-    version::SHARES_BY_RESOURCE,
+    version::{NODES_OF_ONE_TEAM, SHARES_BY_RESOURCE},
 };
 
 /// A request to place a job.
@@ -151,7 +151,8 @@ impl<'n> Candidate<'n> {
             return None;
         }
         let separates = || [TEAMS_LABEL, SANDBOX_LABEL].iter().any(|label| self.labels.contains_key(*label));
-        if !demand.team.is_default() && !separates() {
+        let serves_one = || self.labels.contains_key(ONE_TEAM_LABEL) && !self.hot.replays_before(NODES_OF_ONE_TEAM);
+        if !demand.team.is_default() && (!separates() || serves_one()) {
             return Some(Obstacle::TeamsAreNotSeparated);
         }
         let bound = &self.hot.trust.teams().settings(demand.team).nodes;

@@ -2,6 +2,9 @@
 //!
 //! Jobs and definitions outlive the token that created them. These records keep its name for people, and its rights for the
 //! tokens of those jobs (R51). Their number is bounded, and the oldest one makes room for a new one (R24).
+//!
+//! R213: a revocation changes only these records. Whether a job or definition has lost its rights follows from them, so one command
+//! stops any number of jobs and schedules at once, and one hands them to another token (R214).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,9 +12,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     hot::Hot,
-    ids::{NodeKey, Principal, TokenId},
+    ids::{JobId, NodeKey, Principal, TeamId, TokenId},
     ledger::Ledger,
     limits::PRINCIPALS_KEPT_MAX,
+    record::Pause,
     token::{TokenLimits, TokenRole},
     units::Millis,
 };
@@ -29,6 +33,24 @@ pub struct PrincipalRecord {
     pub limits: TokenLimits,
     /// When this record was written.
     pub at: Millis,
+    /// How its token was found. `None` for a certificate, and for a token that an older release has removed.
+    #[serde(default)]
+    pub token: Option<TokenName>,
+    /// Who has revoked its token. `None` if that has expired, was replaced, or was a login that has ended.
+    #[serde(default)]
+    pub revoked_by: Option<Principal>,
+    /// The token to which its jobs and definitions were handed.
+    #[serde(default)]
+    pub successor: Option<Principal>,
+}
+
+/// What identifies a token for people.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenName {
+    /// Its name.
+    pub name: String,
+    /// The team to which it is confined.
+    pub team: Option<TeamId>,
 }
 
 /// Each kind has its own bound, so that many logins don't push out the other records.
@@ -37,6 +59,7 @@ enum PrincipalKind {
     Certificate,
     Token,
     LimitedToken,
+    Revoked,
 }
 
 /// All these records, in memory.
@@ -80,6 +103,46 @@ impl Ledger {
         }
     }
 
+    /// The principal that answers for the jobs and definitions of this one: itself, unless they were handed on.
+    #[must_use]
+    pub fn owner_of(&self, submitter: Principal) -> Principal {
+        self.hot.owner_of(submitter)
+    }
+
+    /// Whether any token was revoked together with its work. If not, no definition is paused for that.
+    #[must_use]
+    pub fn has_revocations(&self) -> bool {
+        self.hot.principals.has_revocations()
+    }
+
+    /// The pause of this principal's triggers, if their owner is revoked.
+    #[must_use]
+    pub fn pause_by_revocation(&self, applier: Principal) -> Option<Pause> {
+        let record = self.hot.revocation_of(applier)?;
+        let name = record.token.as_ref().map_or(&record.name, |token| &token.name);
+        let reason = Some(format!("its token {name} is revoked"));
+        Some(Pause { by: record.revoked_by?, since: record.at, reason })
+    }
+
+    /// Whether this running job may no longer use its token or get secrets. The instances of services keep serving.
+    #[must_use]
+    pub fn has_lost_rights(&self, job: JobId) -> bool {
+        self.has_revocations()
+            && self
+                .running(job)
+                .is_some_and(|job| job.instance().is_none() && self.hot.revocation_of(job.principal).is_some())
+    }
+
+    /// The removed tokens of a team that had this name or person, and that still answer for their work.
+    pub fn former_tokens<'l>(&'l self, team: TeamId, name: &'l str) -> impl Iterator<Item = &'l PrincipalRecord> {
+        self.hot.principals.by_id.values().filter(move |record| {
+            let fits = |token: &TokenName| {
+                token.team.unwrap_or_default() == team && (token.name == name || record.name == name)
+            };
+            record.successor.is_none() && record.token.as_ref().is_some_and(fits)
+        })
+    }
+
     /// How large the file sets of a principal may be, if its token limits that.
     #[must_use]
     pub fn files_bytes_max(&self, principal: Principal) -> Option<u64> {
@@ -91,11 +154,28 @@ impl Hot {
     /// The limits of a principal's token, also after its removal. `None` if it has none.
     pub(crate) fn limits_of(&self, principal: Principal) -> Option<&TokenLimits> {
         let former = || {
-            let principals =
-                Some(&self.principals).filter(|all| all.by_age.contains_key(&PrincipalKind::LimitedToken))?;
+            let may_have =
+                |all: &&Principals| all.by_age.contains_key(&PrincipalKind::LimitedToken) || all.has_revocations();
+            let principals = Some(&self.principals).filter(may_have)?;
             Some(&principals.find(principal)?.limits).filter(|limits| !limits.is_empty())
         };
         self.trust.tokens().limits_of(TokenId(principal.0)).or_else(former)
+    }
+
+    /// See [`Ledger::owner_of`]. A successor was a valid token when it was named, so the chain has no circle.
+    pub(crate) fn owner_of(&self, submitter: Principal) -> Principal {
+        let chain = std::iter::successors(Some(submitter), |principal| self.removed(*principal)?.successor);
+        chain.take(PRINCIPALS_KEPT_MAX).last().unwrap_or(submitter)
+    }
+
+    /// The record of the owner of this principal's work, if that is revoked.
+    pub(crate) fn revocation_of(&self, submitter: Principal) -> Option<&PrincipalRecord> {
+        self.removed(self.owner_of(submitter)).filter(|record| record.revoked_by.is_some())
+    }
+
+    /// An administrator may have created a token with the same secret again.
+    fn removed(&self, principal: Principal) -> Option<&PrincipalRecord> {
+        self.principals.find(principal).filter(|_| self.trust.tokens().find(TokenId(principal.0)).is_none())
     }
 
     pub(crate) fn name_of(&self, principal: Principal) -> Option<&str> {
@@ -129,15 +209,32 @@ impl Principals {
         self.by_age.retain(|_, kept| !kept.is_empty());
     }
 
+    pub(crate) fn has_revocations(&self) -> bool {
+        self.by_age.contains_key(&PrincipalKind::Revoked)
+    }
+
     fn has_dropped_tokens(&self) -> bool {
         self.by_age.iter().any(|(kind, kept)| *kind != PrincipalKind::Certificate && kept.len() >= PRINCIPALS_KEPT_MAX)
     }
 }
 
 impl PrincipalRecord {
+    /// One that is neither revoked nor found by the name of a token.
+    #[must_use]
+    pub const fn new(
+        principal: Principal,
+        name: String,
+        role: Option<TokenRole>,
+        limits: TokenLimits,
+        at: Millis,
+    ) -> Self {
+        Self { principal, name, role, limits, at, token: None, revoked_by: None, successor: None }
+    }
+
     fn kind(&self) -> PrincipalKind {
         match self.role {
             None => PrincipalKind::Certificate,
+            Some(_) if self.revoked_by.is_some() => PrincipalKind::Revoked,
             Some(_) if self.limits.is_empty() => PrincipalKind::Token,
             Some(_) => PrincipalKind::LimitedToken,
         }

@@ -264,6 +264,12 @@ impl ServiceRecord {
         self.good.as_ref().map(|good| good.version).filter(|good| *good != self.target.version).or(self.former)
     }
 
+    /// R221: until a rollback has ended, the last good version is the one that it leaves.
+    #[must_use]
+    pub fn is_rolling_back(&self) -> bool {
+        self.update.as_ref().is_some_and(|update| update.is_rollback)
+    }
+
     /// The route that gateways use. That of new code waits until its canary is promoted, unless it ends the access of outsiders.
     #[must_use]
     pub fn route(&self) -> Option<&Route> {

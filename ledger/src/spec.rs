@@ -112,6 +112,9 @@ pub struct JobSpec {
     /// Texts for its function and its steps. No digest covers them (R173).
     #[serde(default)]
     pub context: BTreeMap<String, String>,
+    /// Set if it is a trial, or a run of one (R235). Only nodes set this.
+    #[serde(default)]
+    pub trial: Option<Box<crate::trial::TrialTerms>>,
 }
 
 /// What a job needs of a node: jobs with equal demands are interchangeable for placement.
@@ -178,12 +181,16 @@ pub enum Lack {
 }
 
 impl JobSpec {
-    /// R173: what the digest of its request covers. A repeated request usually has another context.
-    pub(crate) fn without_context(&self) -> Cow<'_, Self> {
-        match self.context.is_empty() {
-            true => Cow::Borrowed(self),
-            false => Cow::Owned(Self { context: BTreeMap::new(), ..self.clone() }),
+    /// R173: what the digest of its request covers. A repeated request usually has another context. R206: it also lacks what its
+    /// node has added, so that a request of version 0.4 can be repeated.
+    pub(crate) fn as_digested(&self) -> Cow<'_, Self> {
+        if self.context.is_empty() && self.program.options.isolation.is_none() {
+            return Cow::Borrowed(self);
         }
+        let mut covered = Self { context: BTreeMap::new(), ..self.clone() };
+        covered.program.options.isolation = None;
+        covered.program.options.names_code_on_node = false;
+        Cow::Owned(covered)
     }
 
     /// Whether it is dropped while an equal job is live.

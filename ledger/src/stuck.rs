@@ -6,7 +6,10 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    hot::{HotStage, queue::LineHead},
+    hot::{
+        HotStage,
+        queue::{LineHead, Rank},
+    },
     ids::{JobId, NodeId},
     ledger::Ledger,
     limits::{RESTARTING_AFTER, SERVICE_STEADY},
@@ -37,6 +40,14 @@ pub struct UnplaceableLine<'l> {
     pub demand: &'l Demand,
     /// Why each node, or each worker that offers their function, rejects them; at most 64.
     pub rejections: Vec<(NodeId, Rejection)>,
+    line: &'l BTreeMap<Rank, JobId>,
+}
+
+impl UnplaceableLine<'_> {
+    /// Its jobs and arrays, the most urgent first.
+    pub fn members(&self) -> impl Iterator<Item = JobId> {
+        self.line.values().copied()
+    }
 }
 
 impl JobRecord {
@@ -69,13 +80,18 @@ impl Ledger {
         self.hot.questions.iter().copied()
     }
 
-    /// For each queue with paused jobs or arrays that would otherwise be queued, the oldest of them.
-    #[must_use]
-    pub fn oldest_paused(&self) -> BTreeMap<QueueName<'_>, JobId> {
+    /// Paused jobs and arrays that would otherwise be queued, with their queues.
+    pub fn paused_jobs(&self) -> impl Iterator<Item = (QueueName<'_>, JobId)> {
         let arrays = self.hot.arrays.iter().filter(|array| array.progress.paused.is_some());
         let paused = self.hot.paused.iter().copied().take(PAUSED_LOOKS_MAX).chain(arrays.map(|array| array.record.id));
+        paused.filter_map(move |job| Some((self.queue_of(job)?, job)))
+    }
+
+    /// For each queue with such jobs or arrays, the oldest of them.
+    #[must_use]
+    pub fn oldest_paused(&self) -> BTreeMap<QueueName<'_>, JobId> {
         let mut oldest = BTreeMap::<QueueName<'_>, JobId>::new();
-        for (queue, job) in paused.filter_map(|job| Some((self.queue_of(job)?, job))) {
+        for (queue, job) in self.paused_jobs() {
             oldest.entry(queue).and_modify(|known| *known = job.min(*known)).or_insert(job);
         }
         oldest
@@ -93,6 +109,7 @@ impl Ledger {
                 jobs: self.jobs_in(&head) + behind.get(&head.job()).copied().unwrap_or(0),
                 queue: head.queue.name,
                 demand: head.demand,
+                line: head.line,
                 rejections: asked
                     .take(REJECTIONS_MAX)
                     .filter_map(|place| Some((place.record.id, place.reject(&head.placement_request())?)))

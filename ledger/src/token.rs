@@ -49,6 +49,9 @@ pub struct Token {
     /// Set if it is a reusable join token.
     #[serde(default)]
     pub pool: Option<Box<Pool>>,
+    /// The digests of the secrets that stand for it in browsers, the oldest first (R223).
+    #[serde(default)]
+    pub logins: Vec<TokenId>,
 }
 
 /// The one node to which a token is bound once it was redeemed (R27).
@@ -65,6 +68,7 @@ pub struct JoinedNode {
 pub struct Tokens {
     by_id: BTreeMap<TokenId, Token>,
     by_name: BTreeMap<(TeamId, String), TokenId>,
+    by_login: BTreeMap<TokenId, TokenId>,
     ends: BTreeSet<(Millis, TokenId)>,
     /// Those that have limits. Most clusters have none, and a submit then costs no search.
     limited: BTreeSet<TokenId>,
@@ -149,6 +153,12 @@ impl Tokens {
         self.by_id.get(&id)
     }
 
+    /// The id of the token for which a secret with this digest stands: that of a login's token, or else the digest itself.
+    #[must_use]
+    pub fn behind(&self, digest: TokenId) -> TokenId {
+        self.by_login.get(&digest).copied().filter(|_| !self.by_id.contains_key(&digest)).unwrap_or(digest)
+    }
+
     /// The token of a team with this name. Tokens without a team have their names in `default`.
     #[must_use]
     pub fn named(&self, team: TeamId, name: &str) -> Option<&Token> {
@@ -170,6 +180,10 @@ impl Tokens {
         self.limited.get(&id).and_then(|id| self.by_id.get(id)).map(|token| &token.limits)
     }
 
+    pub(crate) fn has_login(&self, login: TokenId) -> bool {
+        self.by_login.contains_key(&login)
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }
@@ -179,6 +193,7 @@ impl Tokens {
         self.limited.extend((!token.limits.is_empty()).then_some(token.id));
         self.ends.extend(token.until.map(|until| (until, token.id)));
         self.by_name.insert((token.team.unwrap_or_default(), token.name.clone()), token.id);
+        self.by_login.extend(token.logins.iter().map(|login| (*login, token.id)));
         self.by_id.insert(token.id, token);
     }
 
@@ -186,6 +201,9 @@ impl Tokens {
         let Some(former) = self.by_id.remove(&id) else { return };
         self.by_name.remove(&(former.team.unwrap_or_default(), former.name));
         self.limited.remove(&id);
+        for login in &former.logins {
+            self.by_login.remove(login);
+        }
         if let Some(until) = former.until {
             self.ends.remove(&(until, id));
         }

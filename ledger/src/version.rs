@@ -86,6 +86,9 @@ pub const SKIPS_ARE_NO_PROGRESS: u8 = 4;
 pub const LATE_DEFAULTS: u8 = 4;
 /// From this version on, a result and a state may have [`VALUE_BYTES_MAX`] together (R49).
 pub const LARGE_VALUES: u8 = 4;
+/// From this version on, a kept event knows the job that has published it, and the sum of a paid service knows who has spent on it
+/// (R215, R216).
+pub const DATA_FOLLOWED: u8 = 5;
 /// From this version on, the end of a call can have its last progress.
 pub const LAST_PROGRESS: u8 = 5;
 /// From this version on, an array that repeats another one keeps that, and so does a job that gets its files (R164).
@@ -112,10 +115,31 @@ pub const OVERLAYS_RECORDED: u8 = 5;
 /// From this version on, a step that has run is replaced only if a person agrees, and failures are kept once the program has acted
 /// on them (R147 to R150).
 pub const SEEN_IS_FINAL: u8 = 5;
+/// The version of the command that submits a trial.
+pub const TRIALS: u8 = 5;
 /// From this version on, a retry continues the events and the spending of its job, mixes no inputs, and repeats no undo (R152, R153).
 pub const RETRIES_CONTINUE: u8 = 5;
 /// From this version on, `restart = never` also holds for tasks, and after a restore (R154).
 pub const NEVER_ALWAYS_ASKS: u8 = 5;
+/// From this version on, nodes record how far a new command is trusted, and whether it names code on a node (R205, R160).
+pub const SANDBOXES_UNTRUSTED: u8 = 5;
+/// From this version on, a change can name the version that it is meant for, and a rollback of a service never returns to the
+/// version that the last rollback has left (R220, R221).
+pub const CHANGES_AS_SEEN: u8 = 5;
+/// From this version on, a job that has not succeeded is retried only once (R224).
+pub const RETRIED_ONCE: u8 = 5;
+/// From this version on, tokens have logins (R223).
+pub const LOGINS: u8 = 5;
+/// From this version on, a job that saves its whole directory has its `HOME` elsewhere, unless its workspace is older (R210).
+pub const SEPARATE_HOME: u8 = 5;
+/// From this version on, a revocation ends the rights of the token's jobs and definitions, and a removed token keeps its name (R213).
+pub const REVOCATIONS_STOP_WORK: u8 = 5;
+/// From this version on, the instance that has failed an update is stopped with the reason of the rollback.
+pub const ROLLBACKS_EXPLAINED: u8 = 5;
+/// From this version on, a budget for the value `*` of a label limits each of its values (R234).
+pub const BUDGETS_FOR_EACH: u8 = 5;
+/// From this version on, a node that makes sandboxes can still say that it takes only jobs of the team `default` (R77).
+pub const NODES_OF_ONE_TEAM: u8 = 5;
 const _: () = assert!(OLDEST_VERSION <= COMMAND_VERSION, "this build knows it");
 
 impl Ledger {

@@ -52,6 +52,13 @@ pub(crate) fn gpus() -> Gpus {
     Gpus::new(LISTS.into_iter().find_map(variable).as_deref(), variable(Gpus::ORDER))
 }
 
+/// The same, with the knowledge of whether there are any to hide from jobs.
+pub(crate) fn gpus_for_jobs(configured: &BTreeMap<String, u32>) -> Gpus {
+    let gpus = gpus();
+    let has_any = counted_resources(configured, &gpus).of(GPU) > 0 || nvidia_devices(Path::new("/")) > 0;
+    gpus.hidden_by_default(has_any)
+}
+
 /// The counted resources of a node: as configured, and its GPUs.
 pub(crate) fn counted_resources(configured: &BTreeMap<String, u32>, gpus: &Gpus) -> CountedResources {
     counted_below(Path::new("/"), configured, gpus)

@@ -136,7 +136,7 @@ impl Node {
         let trust = network.trust(&config, &source, jobs.clone());
         let files = network.files(&config, &source, &trust).await?;
         let group = Arc::new(KeepsFiles { group, files: files.clone() });
-        let gpus = devices::gpus();
+        let gpus = devices::gpus_for_jobs(&config.resources.counted_resources);
         let caches = parts::caches(&config, &processes)?;
         devices::warn_of_hidden(&config.resources.counted_resources, &gpus);
         let workspaces = Arc::new(Workspaces::new(files.clone(), &config, store.sealer().clone()));
@@ -158,8 +158,7 @@ impl Node {
         let terminals =
             Arc::new(AllTerminals::new(network.own.key, GROUP.0, kind.terminals(), network.transport.clone()));
         let ground = network.ground(replica, group, kind);
-        let labels = quorla_node_base::abilities::with_labels(config.node.labels.clone(), processes.abilities());
-        let settings = parts::actor_settings(&config, &network.credentials, labels, guard.level());
+        let settings = parts::settings_with(&processes, &config, &network.credentials, guard.level());
         let actors =
             Actors::start(settings, ground).await.map_err(|error| NodeError::Actors { reason: error.to_string() })?;
         network.link.search_in(Arc::clone(&store), trust.watch_caught_up());

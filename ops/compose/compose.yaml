@@ -10,7 +10,8 @@ x-container: &container
   cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID]
   security_opt: ["no-new-privileges:true"]
 
-# Every key of cluster.toml can be set here.
+# Every key of cluster.toml can be set here. To serve routes, set QUORLA__GATEWAY__BIND, and publish that port. Routes with
+# tokens also need a certificate, or QUORLA__GATEWAY__TLS_ENDS_AT: proxy if a proxy ends TLS or the port is only on 127.0.0.1.
 x-environment: &environment
   QUORLA__NODE__BIND: 0.0.0.0:7710
   QUORLA__CLUSTER__SEEDS: n1:7710,n2:7710,n3:7710

@@ -85,7 +85,8 @@ async fn a_limited_token_and_its_jobs_keep_to_the_limits_also_after_it_is_revoke
     let job = client.submit(JobRequest::new(["sh", "-c", &script]).queue("a").name("ci-x")).await.unwrap().job_id;
     user.exits(0, &submit("a", "ci-second")).await;
     user.exits(LIMITED, &submit("a", "ci-third")).await.has(&["2 live jobs (live_jobs_max)", "quota_exceeded"]);
-    admin.exits(0, &["token", "revoke", "ci"]).await;
+    create(&admin, &["--name", "unlimited"]).await;
+    admin.exits(0, &["token", "revoke", "ci", "--transfer-to", "unlimited"]).await;
     std::fs::write(&gate, "").unwrap();
     trial.ended(job).await;
     assert_eq!(admin.exits(0, &["job", "logs", &job.to_string()]).await.stdout, format!("{DENIED}\n{LIMITED}\n"));

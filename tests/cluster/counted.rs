@@ -58,7 +58,7 @@ async fn check_gpus_in(variable: &str, settings: Settings) {
     let trial = Trial::start(with(settings, variable, "2,GPU-8f6a")).await;
     let shell = Shell::of(&trial);
     for (flags, devices) in
-        [(&["--resource", "gpu=1"][..], "2\n"), (&["--resource", "gpu=2"], "2,GPU-8f6a\n"), (&[], "2,GPU-8f6a\n")]
+        [(&["--resource", "gpu=1"][..], "2\n"), (&["--resource", "gpu=2"], "2,GPU-8f6a\n"), (&[], "\n")]
     {
         let arguments = [&["job", "run"], flags, &["--", "printenv", "CUDA_VISIBLE_DEVICES"]].concat();
         assert_eq!(shell.exits(0, &arguments).await.stdout, devices);

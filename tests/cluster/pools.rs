@@ -30,6 +30,7 @@ impl Cloud {
             ("QUORLA__NODE__NAME", name),
             ("QUORLA__NODE__BIND", "127.0.0.1:0"),
             ("QUORLA__HTTP__BIND", "127.0.0.1:0"),
+            ("QUORLA__RESOURCES__RUN_AS_DEFAULT", ""),
             ("QUORLA__LEASE__TTL", "3s"),
             ("QUORLA__LEASE__SKEW", "500ms"),
             ("QUORLA__DISK__LOW_BYTES", "1GiB"),

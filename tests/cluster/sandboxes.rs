@@ -3,6 +3,7 @@
 mod hosts;
 mod images;
 mod inside;
+mod reach;
 mod teams;
 mod wall;
 
@@ -17,7 +18,7 @@ use quorla_tests::command::{Printed, Shell};
 use quorla_tests::eventually::{eventually, eventually_holds};
 use quorla_tests::left_out::{Needs, leave_out};
 use quorla_tests::program_file::write_program;
-use quorla_tests::trial::{Trial, program, settings};
+use quorla_tests::trial::{Trial, program, settings, with};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -93,8 +94,9 @@ fn has_sandboxes() -> bool {
 
 /// A program that runs its node as an ordinary user, also if the test is root.
 fn as_ordinary_user(directory: &Path) -> Settings {
+    let partial = with(settings(1), "QUORLA__RESOURCES__TEAM_SEPARATION", "partial");
     if !rustix::process::geteuid().is_root() {
-        return settings(1);
+        return partial;
     }
     // That user may not reach the directory of the build.
     let reachable = directory.join("quorla");
@@ -103,7 +105,7 @@ fn as_ordinary_user(directory: &Path) -> Settings {
         "#!/bin/sh\nchown -R 65534:65534 \"$(dirname \"$4\")\"\n\
          exec setpriv --reuid 65534 --regid 65534 --clear-groups {reachable:?} \"$@\"\n"
     );
-    Settings { binary: Some(write_program(directory.join("ordinary"), script)), ..settings(1) }
+    Settings { binary: Some(write_program(directory.join("ordinary"), script)), ..partial }
 }
 
 /// The processes of a sandbox end with the warden, even if they ignore signals or leave their session (R17).
@@ -135,7 +137,7 @@ async fn a_sandbox_hides_the_node_and_jobs_work_in_it_as_outside() {
     inside::nothing_of_the_node_is_found(&site).await;
     inside::ends_are_told_apart(&site).await;
     inside::a_stopped_program_gets_its_signal_and_its_grace(&site).await;
-    inside::files_secrets_limits_and_the_cache_work(&site).await;
+    inside::files_secrets_and_limits_work(&site).await;
     inside::a_shell_has_its_terminal(&site).await;
     inside::the_token_allows_only_steps_which_stay_inside(&site).await;
     site.trial.stop().await;
@@ -161,7 +163,7 @@ async fn jobs_run_in_images_that_the_node_unpacks_once() {
     if !has_sandboxes() {
         return;
     }
-    let mut site = Site::start(settings(1)).await;
+    let mut site = Site::start(Settings { slots: Some(4), ..settings(1) }).await;
     images::each_job_has_a_layer_of_its_own(&site).await;
     images::the_settings_of_the_image_apply(&site).await;
     images::a_directory_is_saved_as_the_job_saw_it(&site).await;
@@ -169,6 +171,7 @@ async fn jobs_run_in_images_that_the_node_unpacks_once() {
     images::the_home_is_that_of_the_user_of_the_image(&site).await;
     images::a_name_is_resolved_once(&site).await;
     images::what_can_not_run_is_refused(&site).await;
+    reach::an_image_and_a_sandbox_reach_what_the_manual_says(&site).await;
     nothing_survives_the_node(&mut site).await;
 }
 
@@ -185,7 +188,7 @@ async fn a_node_of_an_ordinary_user_has_images_and_puts_teams_into_sandboxes() {
     images::a_directory_is_saved_as_the_job_saw_it(&site).await;
     images::a_workspace_begins_with_the_files_of_the_image_and_no_step_chooses_one(&site).await;
     teams::one_team_finds_nothing_of_another(&site).await;
-    site.exits(126, "quorla job run --team red -C /tmp -- true").await.has(&["runs jobs of teams in sandboxes"]);
+    site.exits(126, "quorla job run --team red -C /tmp -- true").await.has(&["runs jobs in sandboxes"]);
     nothing_survives_the_node(&mut site).await;
 }
 

@@ -5,6 +5,7 @@ mod kept_events;
 mod limits;
 mod models;
 mod networks;
+mod pages;
 mod promises;
 mod services;
 mod steps;
@@ -85,7 +86,7 @@ fn each_row_of_the_table_is_about_a_type_that_an_older_version_can_read() {
     samples.extend(cached.iter().map(|sample| &**sample));
     let promises: Vec<_> = promises::samples().into_iter().chain(stops::samples()).collect();
     samples.extend(promises.iter().map(|sample| &**sample));
-    let limits = limits::samples();
+    let limits: Vec<_> = limits::samples().into_iter().chain(pages::samples()).collect();
     samples.extend(limits.iter().map(|sample| &**sample));
     let wrong = GROWTH.check(&samples);
     assert_eq!(wrong, [""; 0]);
@@ -219,6 +220,7 @@ fn people() -> Vec<Box<dyn Sample>> {
             team: None,
             inputs: false,
             pool: None,
+            logins: vec![TokenId([2; 32])],
         }),
     ]
 }
@@ -282,6 +284,7 @@ fn files() -> Vec<Box<dyn Sample>> {
             name: "w".to_owned(),
             versions: Vec::new(),
             given: vec![quorla_ledger::files::GivenFiles { version: 1, files: Vec::new() }],
+            has_separate_home: true,
         }),
         Box::new(quorla_ledger::files::FilesHead { holds: vec![(1, Millis(1))], ..Default::default() }),
         Box::new(convert::spec(job().save("out")).program.options),

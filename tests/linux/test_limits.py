@@ -62,7 +62,8 @@ def test_java_without_limits_sizes_itself_for_those_of_the_unit(machine: Machine
         settings = machine.run(f"quorla job run {flags} -- java -XX:+PrintFlagsFinal -version")
         (heap,) = re.findall(r" MaxHeapSize += (\d+)", settings)
         assert int(heap) <= 256 << 20
-    assert machine.run("quorla job run --sandbox -- cat /sys/fs/cgroup/cpu.max") == "150000 100000"
+    machine.run(BUSYBOX_IMAGE)
+    assert machine.run("quorla job run --image busybox -- cat /sys/fs/cgroup/cpu.max") == "150000 100000"
 
 
 def test_sandboxes_and_images_see_their_cgroup_and_cannot_change_it(node: Machine) -> None:
@@ -92,7 +93,7 @@ def test_a_filtered_sandbox_has_default_limits_and_runs_java(node: Machine) -> N
     jobs.require_limits(node)
     read = "cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/pids.max"
     memory, processes = map(int, node.run(f"quorla job run --seccomp -- {read}").split())
-    assert (memory <= 3 << 29, processes) == (True, 4096 + 2), "at most half of the machine's 3 GiB"
+    assert (memory <= 3 << 29, processes) == (True, 4096 + 3), "at most half of the machine's 3 GiB"
     assert node.run(f"quorla job run --seccomp --memory-limit 2GiB -- {read}").split()[0] == str(2 << 30)
     flags = node.run("quorla job run --seccomp -- java -XX:+PrintFlagsFinal -version")
     (heap,) = re.findall(r" MaxHeapSize += (\d+)", flags)

@@ -64,6 +64,30 @@ def test_dev_of_root_runs_jobs_as_nobody(machine: Machine) -> None:
     assert "Permission denied" in machine.attempt("quorla job run -- cat /srv/test/dev/n1/keys/node.key").stderr
 
 
+def test_a_node_that_root_starts_by_hand_keeps_jobs_and_teams_apart(machine: Machine) -> None:
+    token = machine.run(f"quorla cluster init -o id --config {CONFIG}")
+    machine.run(IN_BACKGROUND.format(f"quorla node start --config {CONFIG}"))
+    machine.until(f"quorla login {token}")
+    assert machine.run("quorla job run -- id -un") == "nobody"
+    assert machine.attempt(f"quorla job run -- cat {KEY}").returncode == 1
+
+    jobs.running(machine, "-- sh -c 'touch /tmp/left /dev/shm/left; exec sleep 987'")
+    machine.until("pgrep --full --exact 'sleep 987'")
+    process = machine.run("pgrep --full --exact 'sleep 987'")
+    directory = machine.run(f"readlink /proc/{process}/cwd")
+    for command in [f"cat /proc/{process}/environ", f"ls {directory}", "cat /tmp/left", "cat /dev/shm/left"]:
+        assert machine.attempt(f"quorla job run -- {command}").returncode in (1, 2), command
+
+    server = 'name = "web"\ncommand = ["sh", "-c", "exec python3 -m http.server $PORT"]\ninstances = 1'
+    machine.write("/srv/test/web.toml", server)
+    machine.run("quorla team create red; quorla team create blue; quorla apply --team red /srv/test/web.toml")
+    machine.until("pgrep --full '^python3 -m http.server'")
+    port = machine.run("pgrep --list-full --full '^python3 -m http.server'").split()[-1]
+    connect = f"bash -c ': <> /dev/tcp/127.0.0.1/{port}'"
+    machine.until(f"quorla job run --team red -- {connect}")
+    assert "Connection refused" in machine.attempt(f"quorla job run --team blue -- {connect}").stderr
+
+
 def test_a_node_leaves_a_cgroup_with_other_processes_unchanged(machine: Machine) -> None:
     token = machine.run(f"quorla cluster init -o id --config {CONFIG}")
     # A scope with a shell in it, like that of a login; the tests' own login would stay damaged after a failure.

@@ -6,6 +6,7 @@ Its arguments are the program of Quorla, llama-server, and a model in a GGUF fil
 from __future__ import annotations
 
 import contextlib
+import json
 import socket
 import subprocess
 import sys
@@ -131,12 +132,42 @@ def from_a_function(cluster: DevCluster) -> None:
     assert run.state == "succeeded" and seen[0] == seen[1] and cluster.client.info(run.id)["cost"]["requests"] == 1
 
 
+def in_a_trial(cluster: DevCluster) -> None:
+    """A changed prompt makes the model refund another order in one run. The trial finds that run, and refunds nothing."""
+    worker, refunds, meant = quorla.Worker(), [], {"Paris": "Paris", "Rome": "Rome"}
+
+    @worker.function(trials=True)
+    def support(city: str, job: quorla.Job) -> None:
+        # The small model follows a schema better than a prompt.
+        schema = {**CITY, "properties": {"city": {"enum": [meant[city]]}}}
+        tools = [{"type": "function", "function": {"name": "refund", "description": "Refunds", "parameters": schema}}]
+        order = {
+            **ASKED,
+            "messages": [{"role": "user", "content": f"Call the tool refund for the city {meant[city]}."}],
+        }
+        said = openai.OpenAI(**job.openai).chat.completions.create(**order, tools=tools, tool_choice="required")
+        call = said.choices[0].message.tool_calls[0]
+        job.step(f"tool/refund/{call.id}", refunds.append, json.loads(call.function.arguments))
+
+    with cluster.serve(worker):
+        past = {cluster.run(support, city).id: city for city in meant}
+        meant["Rome"] = "Paris"
+        flags = ["--function", "support", "--model", "smart=cheap", "--budget", "1", "-o", "json"]
+        command = [cluster.program, "job", "trial", *flags]
+        ran = subprocess.run(command, env=cluster.env, stdout=subprocess.PIPE, check=False)
+    pairs = {past[pair["job"]]: pair for pair in json.loads(ran.stdout)["pairs"]}
+    print("trial:", pairs)
+    assert (ran.returncode, pairs["Paris"]["outcome"], pairs["Rome"]["outcome"]) == (10, "same", "other_calls")
+    assert refunds == [{"city": "Paris"}, {"city": "Rome"}] and pairs["Paris"]["after"]["cost"] != "0"
+
+
 def main(program: str, server: str, model: str) -> None:
     with contextlib.ExitStack() as stack:
         urls = {
             "smart": stack.enter_context(llama(server, model, "--jinja", "--chat-template-file", TEMPLATE)),
             "near": stack.enter_context(llama(server, model, "--embeddings", "--pooling", "mean")),
         }
+        urls["cheap"] = urls["smart"]
         cluster = stack.enter_context(DevCluster(program=program))
         file = Path(stack.enter_context(tempfile.TemporaryDirectory())) / "models.toml"
         price = 'format = ["openai", "anthropic"]\nprice = { input = 30, output = 60 }'
@@ -147,6 +178,7 @@ def main(program: str, server: str, model: str) -> None:
         from_python(cluster)
         from_a_function(cluster)
         in_other_formats(cluster)
+        in_a_trial(cluster)
         settings = cluster.client.openai
         environment = {**cluster.env, "OPENAI_BASE_URL": settings["base_url"], "OPENAI_API_KEY": settings["api_key"]}
         environment |= {

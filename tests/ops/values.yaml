@@ -4,7 +4,7 @@ zones: true
 nodes:
   config:
     disk: { low_bytes: 1GiB, critical_bytes: 512MiB, ballast: 0B }
-    resources: { slots: 4 }
+    resources: { slots: 4, team_separation: partial }
     node: { labels: { floor: 7 } }
   env: [{ name: QUORLA__LOG__FILTER, value: "info,openraft=error" }]
   podAnnotations: { example.com/owner: jobs }

@@ -221,6 +221,8 @@ impl Machines {
 
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = quorla(&self.program, arguments, &self.root.path().join("home"));
+        // The jobs of tests use their private directories.
+        command.env("QUORLA__RESOURCES__RUN_AS_DEFAULT", "");
         command.envs(self.clock.as_ref().map(HeldClock::variable));
         command
     }

@@ -268,7 +268,7 @@ impl Ground {
             format!("data_dir = {:?}\nstop_deadline = \"0s\"", node.data_dir),
             format!("[cluster]\nseeds = {seeds:?}\nexpect = {voters}"),
             format!("[transport]\ncert = {:?}\nkey = {:?}\nca = {:?}", keys.certificate, keys.key, keys.ca),
-            "[http]\nbind = \"127.0.0.1:0\"\n[resources]\nslots = 4".to_owned(),
+            "[http]\nbind = \"127.0.0.1:0\"\n[resources]\nslots = 4\nrun_as_default = \"\"".to_owned(),
             "[disk]\nlow_bytes = \"1GiB\"\ncritical_bytes = \"512MiB\"\nballast = \"0B\"".to_owned(),
             "[log]\nfilter = \"info,openraft=error,ractor_cluster=warn\"".to_owned(),
         ];

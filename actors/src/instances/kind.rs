@@ -54,7 +54,9 @@ impl InstanceKind {
 impl Kind for InstanceKind {
     fn start(&self, mut start: Box<Start>, node: &str) -> Box<dyn Attempt> {
         let Some(terms) = start.work.instance.clone() else { return self.processes.start(start, node) };
-        let port = match Port::reserve(start.order.fence.0) {
+        let separation = self.around.agent.abilities().separation();
+        let port = match Port::reserve(start.order.fence.0).and_then(|port| port.only_for(start.work.team, separation))
+        {
             Ok(port) => port,
             Err(error) => {
                 let exit =

@@ -11,6 +11,8 @@ use std::{
     os::{linux::net::SocketAddrExt as _, unix::net},
 };
 
+use quorla_api::TeamId;
+use quorla_processes::{firewall::ClosedPort, separation::Separation};
 use tokio::net::TcpSocket;
 
 /// Below the ports that Linux gives to outgoing connections by default, which could otherwise take one first (R86).
@@ -24,6 +26,8 @@ const PORTS_MIN: usize = 1_000;
 #[derive(Debug)]
 pub(super) struct Port {
     pub(super) number: u16,
+    /// It is dropped first, so that the next instance with this port keeps its own rule.
+    _closed: Option<ClosedPort>,
     _reservation: net::UnixDatagram,
 }
 
@@ -42,6 +46,11 @@ impl Port {
         Err(io::Error::other(format!("all ports from {} to {} are in use", ports.start, ports.end - 1)))
     }
 
+    /// R202: lets no job of another team connect to it.
+    pub(super) fn only_for(self, team: TeamId, separation: &Separation) -> io::Result<Self> {
+        Ok(Self { _closed: separation.close_port(self.number, team)?, ..self })
+    }
+
     fn take(number: u16) -> io::Result<Self> {
         let name = net::SocketAddr::from_abstract_name(format!("quorla/port/{number}"))?;
         let reservation = net::UnixDatagram::bind_addr(&name)?;
@@ -50,7 +59,7 @@ impl Port {
         match TcpSocket::new_v6().and_then(|socket| socket.bind(SocketAddr::from((Ipv6Addr::UNSPECIFIED, number)))) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => Err(error),
             // Any other error means that the machine has no IPv6.
-            _ => Ok(Self { number, _reservation: reservation }),
+            _ => Ok(Self { number, _closed: None, _reservation: reservation }),
         }
     }
 }

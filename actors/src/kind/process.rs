@@ -229,8 +229,10 @@ impl Processes {
 
     /// The cache of the program's user and the path under which the program finds it, unless the program names its own. A job
     /// also runs without one. Without the node's network it gets none, because it could pass data through it to jobs that have that.
+    /// Nor does code that is not trusted, which could leave files there for the next job (R205).
     fn cache_of(&self, Work { program, team, .. }: &Work) -> Option<(Cache, String)> {
-        let is_wanted = !program.env.contains_key(CACHE_HOME) && program.options.network == Network::Host;
+        let may_share = program.options.network == Network::Host && !program.options.is_untrusted();
+        let is_wanted = may_share && !program.env.contains_key(CACHE_HOME);
         let caches = self.caches.as_ref().filter(|_| is_wanted)?;
         let confinement = self.agent.abilities().check(*team, &program.options).ok()?;
         let cache = caches.of(confinement.user, confinement.is_sandboxed.then_some(*team));
@@ -245,9 +247,6 @@ impl Processes {
         let provided = self.provide(start, secrets);
         let Start { order, work, .. } = start;
         let mut spec = spec(start, node, &provided, prepared);
-        for (name, value) in self.gpus.defaults() {
-            spec.program.env.entry(name).or_insert(value);
-        }
         let mut pump = None;
         if let Some(tty) = &work.tty {
             let mask = Mask::new(secrets.iter().map(|(_, value)| value));
@@ -258,7 +257,7 @@ impl Processes {
             spec.tty = Some(Arc::new(of_program));
             pump = Some(opened);
         }
-        let parts = self.network.as_ref().filter(|_| work.program.options.network == Network::Cluster);
+        let parts = self.network.as_ref().filter(|_| work.program.options.network.has_proxy());
         let network = parts.map(|parts| parts.provide(&mut spec));
         let instance = self.instances.of_attempt(order.fence).map(|instance| (instance, spec.clone()));
         let attempt = match self.agent.run(spec) {
@@ -419,6 +418,7 @@ fn spec(start: &Start, node: &str, provided: &AttemptResources, prepared: &Prepa
         tty: None,
         stdin_file: prepared.stdin_file.clone(),
         has_workspace: prepared.workspace.is_some(),
+        home: prepared.workspace.as_ref().and_then(|workspace| workspace.home()).map(Into::into),
         outlives_lease: work.instance.as_ref().is_some_and(|instance| instance.outlives_lease),
         team: work.team,
         directory_of: None,

@@ -20,6 +20,7 @@ use quorla_ledger::{
     step::StepList,
     tables,
     units::Millis,
+    version::SEPARATE_HOME,
 };
 
 use crate::{
@@ -74,17 +75,22 @@ fn start(
         |origin: &&Origin| !origin.params.is_empty() || !origin.failed_steps.is_empty() || origin.timezone.is_some();
     let origin = spec.origin.as_deref().filter(has_details).filter(|_| job.demand.calls_function());
     let value_limits = job.demand.calls_function().then(|| value_limits(&job, &spec));
+    let trial = spec.trial_run().cloned();
     let mut work = Work { origin: origin.cloned().map(Box::new), value_limits, ..Work::from(spec) };
     work.program.env.extend(of_origin.into_iter().flatten());
     // A job that repeats a task has its index among its variables, where no client can put one.
     let index = work.program.env.remove(ARRAY_INDEX).and_then(|index| index.parse().ok());
     work.array_index = order.job.of_task().map(|(_, index)| index).or(index);
     work.state = job.function_key().and_then(|name| state(name, records));
+    if let Some(run) = trial {
+        work = Work { key: run.key, state: run.state, origin: run.origin, is_trial: true, ..work };
+    }
     work.is_rated = is_rated;
     work.version = version;
     work.workspace_start = job.workspace_start();
     work.workspace_given = workspace_given(&job, &work.program.options, records);
     work.has_file_times = !job.demand.calls_function() && has_file_times(&work.program.options, records);
+    work.has_separate_home = !job.demand.calls_function() && has_separate_home(&job, &work.program.options, records);
     work.instance = job.instance().map(|instance| Box::new(instance.terms.clone()));
     work.has_steps = has_steps(&job, records);
     let lineage = job.lineage(&|key| records.read(key));
@@ -115,9 +121,25 @@ fn workspace_given(job: &JobRecord, options: &ProgramOptions, records: &dyn Reco
 
 /// R31: while a node of an older release may be in the cluster, none is asked about times.
 fn has_file_times(options: &ProgramOptions, records: &dyn Records) -> bool {
-    let meta = || codec::decode::<Stored<MetaRecord>>(&records.read(&tables::META)?);
     let has_files = !options.files.is_empty() || !options.save.is_empty();
-    has_files && meta().is_some_and(|Stored::V1(meta)| meta.command_version >= FILE_TIMES)
+    has_files && uses_version(FILE_TIMES, records)
+}
+
+/// R210: whether the job saves its whole directory. A workspace of an older release has its users' settings, and stays their `HOME`.
+fn has_separate_home(job: &JobRecord, options: &ProgramOptions, records: &dyn Records) -> bool {
+    let is_directory = |path: &String| path.split('/').all(|name| matches!(name, "" | "."));
+    let is_new = |name: &String| {
+        let named = records.read(&tables::files_name(job.team(), name));
+        let named = named.and_then(|named| codec::decode::<Stored<NameRecord>>(&named));
+        named.is_none_or(|Stored::V1(named)| named.has_separate_home)
+    };
+    let is_wanted = options.workspace.as_ref().map_or_else(|| options.save.iter().any(is_directory), is_new);
+    is_wanted && uses_version(SEPARATE_HOME, records)
+}
+
+fn uses_version(version: u8, records: &dyn Records) -> bool {
+    let meta = records.read(&tables::META).and_then(|meta| codec::decode::<Stored<MetaRecord>>(&meta));
+    meta.is_some_and(|Stored::V1(meta)| meta.command_version >= version)
 }
 
 /// An array, a run and the cache each have one budget for all their results, so a large result among those is better a file set.

@@ -13,6 +13,9 @@ use crate::ids::JobId;
 use crate::limits::{AMOUNT_MAX, LABEL_NAME_BYTES_MAX, LABEL_VALUE_BYTES_MAX, PERSON_BYTES_MAX, QUEUE_BYTES_MAX};
 use crate::refusal::{ErrorBody, ErrorCode};
 
+/// As the value of a label in a [`BudgetScope`]: each value of that label, separately.
+pub const EACH_VALUE: &str = "*";
+
 /// A limit of spending. It is written as `5/day`, `100/month` or `5/day:wait`, also in JSON; for a single job also as `5`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
@@ -50,7 +53,7 @@ pub enum BudgetScope {
     Label {
         /// The label.
         name: String,
-        /// Its value.
+        /// Its value. `*` gives the budget to each value that has none of its own for the same period.
         value: String,
     },
     /// One job, array or run.
@@ -149,6 +152,19 @@ impl Period {
 }
 
 impl BudgetScope {
+    /// Whether it stands for each value of a label.
+    #[must_use]
+    pub fn is_each(&self) -> bool {
+        matches!(self, Self::Label { value, .. } if value == EACH_VALUE)
+    }
+
+    /// The scope of each value of its label. `None` if it is no label.
+    #[must_use]
+    pub fn to_each(&self) -> Option<Self> {
+        let Self::Label { name, .. } = self else { return None };
+        Some(Self::Label { name: name.clone(), value: EACH_VALUE.to_owned() })
+    }
+
     /// What is wrong with it, if anything.
     #[must_use]
     pub fn fault(&self) -> Option<String> {

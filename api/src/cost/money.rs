@@ -73,6 +73,16 @@ impl Money {
         self.0.saturating_mul(100).checked_div(whole.0).map_or(100, |part| u64::try_from(part).unwrap_or(u64::MAX))
     }
 
+    /// This amount, changed in the proportion in which `from` changes to `to`. If `from` is zero, `to` is added.
+    #[must_use]
+    pub fn scaled(self, from: Self, to: Self) -> Self {
+        if from == Self::ZERO {
+            return self + to;
+        }
+        let rough = || self.0.div_ceil(from.0).saturating_mul(to.0);
+        Self(self.0.checked_mul(to.0).map_or_else(rough, |product| product.div_ceil(from.0)))
+    }
+
     /// The nearest floating-point number, for charts and metrics.
     #[must_use]
     pub fn to_f64(self) -> f64 {

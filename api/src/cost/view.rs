@@ -68,7 +68,7 @@ pub struct BudgetView {
     pub scope: BudgetScope,
     /// The budget.
     pub budget: Budget,
-    /// What is spent, also before the budget was set.
+    /// What is spent, also before the budget was set. For each value of a label, ask for one value to see that.
     pub spent: Money,
     /// The part of `spent` that is the worst case of requests that have not ended, or were lost.
     pub reserved: Money,
@@ -84,9 +84,15 @@ pub struct BudgetView {
     pub set_by: String,
     /// When, in milliseconds since 1970.
     pub set_ms: u64,
+    /// The team. Null: `default`.
+    #[serde(default)]
+    pub team: Option<String>,
+    /// Whether the scope is the value of a label, and has this budget because each value of that label has.
+    #[serde(default)]
+    pub from_each: bool,
 }
 
-/// The budgets of a team, by scope.
+/// Budgets, by team and scope. A list without a scope has those of all teams that the caller sees.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BudgetPage {
     /// At most 250.

@@ -11,6 +11,7 @@ use crate::job::{JobRequest, Restart, Timeouts};
 use crate::kept_event::EventTopic;
 use crate::limits::{ARRAY_TASKS_MAX, DEFINITION_BYTES_MAX, GRAPH_EDGES_MAX, GRAPH_JOBS_MAX, SHORT_NAME_BYTES_MAX};
 use crate::refusal::{ErrorBody, ErrorCode};
+use crate::route::IdentityProvider;
 use crate::secret::check_secret_name;
 use crate::text;
 
@@ -66,11 +67,15 @@ impl Definition {
         }
     }
 
-    /// Checks what would give later runs stale results. Stored definitions may have these mistakes, and still run.
+    /// Checks what would give later runs stale results, or a route no users. Stored definitions may have these mistakes, and still run.
     ///
     /// # Errors
     /// The first mistake.
     pub fn check_new(&self) -> DefinitionCheckResult {
+        if self.route.iter().flat_map(|route| &route.provider).any(IdentityProvider::has_shared_audience) {
+            let message = "all applications of the identity provider have the audience of its route";
+            return wrong("route", message, "Set `audience` to the id of your client.");
+        }
         check_new_job(&self.job, false)?;
         self.steps.iter().enumerate().try_for_each(|(position, step)| {
             let checked = check_new_job(&step.job, !step.files_from.is_empty());

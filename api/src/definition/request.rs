@@ -121,6 +121,9 @@ pub struct ApplyDefinition {
     /// Accepts it although it lacks some `applied_overlays` of the current version.
     #[serde(default)]
     pub drop_overlays: bool,
+    /// Names that get this content in place of their newest, such as `pins` or `previous_pins` of a dry run.
+    #[serde(default)]
+    pub pins: Vec<crate::SetPin>,
 }
 
 /// A change of a stored definition. Runs that exist are not affected.
@@ -134,6 +137,9 @@ pub struct ChangeDefinition {
     pub change: DefinitionChange,
     /// Repeating the request with the same key has no further effect.
     pub idempotency_key: Option<String>,
+    /// Refuses with `definition_changed` unless this is the current version.
+    #[serde(default)]
+    pub if_version: Option<u32>,
 }
 
 /// See [`ChangeDefinition`].

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Definition, Trigger};
 use crate::cost::Cost;
+use crate::files::{FilesDigest, FilesRef};
 use crate::ids::JobId;
 use crate::view::{JobSummary, PauseView};
 
@@ -119,6 +120,29 @@ pub struct DefinitionApplied {
     /// For a service: the versions on which jobs have begun, the newest first, with the times that hold afterwards.
     #[serde(default)]
     pub versions: Vec<crate::ServiceVersion>,
+    /// The content that this version gets for the names of its images, and of the file sets of a service.
+    #[serde(default)]
+    pub pins: Vec<SetPin>,
+    /// The same for the version that was current before.
+    #[serde(default)]
+    pub previous_pins: Vec<SetPin>,
+}
+
+/// The content that a name stands for in one version of a definition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SetPin {
+    /// The name of a file set. That of an image begins with `image/`.
+    pub set: FilesRef,
+    /// Its content.
+    pub digest: FilesDigest,
+}
+
+impl SetPin {
+    /// The content that these pins give to a name.
+    #[must_use]
+    pub fn find(pins: &[Self], set: &FilesRef) -> Option<FilesDigest> {
+        pins.iter().find(|pin| pin.set == *set).map(|pin| pin.digest)
+    }
 }
 
 /// A definition in a list.
@@ -187,6 +211,9 @@ pub struct DefinitionView {
     /// The service whose workers declare it, if it is the schedule of a function.
     #[serde(default)]
     pub declared_by: Option<String>,
+    /// Whether it has a sandbox that keeps the weaker defaults of version 0.4.
+    #[serde(default)]
+    pub has_old_sandbox: bool,
 }
 
 /// A page of the history of a definition.

@@ -91,7 +91,7 @@ impl JobRequest {
     }
 
     fn check_program(&self) -> JobCheckResult {
-        let options = ProgramOptions::of(self);
+        let options = ProgramOptions { isolation: Some(self.isolation()), ..ProgramOptions::of(self) };
         match &self.function {
             Some(function) => self.check_function(function, &options)?,
             None if self.command.is_empty() && self.image.is_some() => {}

@@ -124,7 +124,7 @@ fn parse(text: &str) -> Result<AllowedHost, &'static str> {
     let host = canonical(host)?;
     // Otherwise a misspelt `none` would be a host.
     if port.is_none() && is_one_word(&host) {
-        return Err("a name without a dot needs a port; host, cluster and none can't be in a list");
+        return Err("a name without a dot needs a port; host, cluster, public and none can't be in a list");
     }
     Ok(AllowedHost { host, port })
 }

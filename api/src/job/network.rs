@@ -14,6 +14,7 @@ use serde::de::{self, SeqAccess, Visitor, value::SeqAccessDeserializer};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::check::invalid;
+use super::program::ProgramOptions;
 use super::{AllowedHost, JobRequest};
 use crate::limits::ALLOWED_HOSTS_MAX;
 use crate::refusal::ErrorBody;
@@ -22,16 +23,18 @@ use crate::refusal::ErrorBody;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Network {
-    /// That of its node, including the node's loopback addresses.
+    /// That of its node, including the node's loopback addresses. A sandbox has it only through [`JobRequest::network`].
     #[default]
     Host,
     /// Only a loopback interface of its own. The program runs in a sandbox, and can't reach the cluster.
     None,
     /// Its own steps, questions, files and models, and the job's `hosts` through a proxy. The program runs in a sandbox.
     Cluster,
+    /// As [`Self::Cluster`], and every public address through the proxy. With `hosts`, which a step may name, only those of them.
+    Public,
 }
 
-/// A value of `network` as users write it: `host`, `none`, `cluster`, or hosts with commas between them.
+/// A value of `network` as users write it: `host`, `none`, `cluster`, `public`, or hosts with commas between them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NetworkValue {
     /// [`Network::Cluster`] for a list.
@@ -42,7 +45,14 @@ pub struct NetworkValue {
 
 impl Network {
     /// The values as users write them.
-    pub const NAMES: &[(&str, Self)] = &[("host", Self::Host), ("none", Self::None), ("cluster", Self::Cluster)];
+    pub const NAMES: &[(&str, Self)] =
+        &[("host", Self::Host), ("none", Self::None), ("cluster", Self::Cluster), ("public", Self::Public)];
+
+    /// Whether the program reaches the cluster and its hosts only through two ports that its node serves (R133).
+    #[must_use]
+    pub const fn has_proxy(self) -> bool {
+        matches!(self, Self::Cluster | Self::Public)
+    }
 
     /// This network with its hosts, as the flag `--network` takes it.
     #[must_use]
@@ -60,6 +70,7 @@ impl fmt::Display for Network {
             Self::Host => "host",
             Self::None => "none",
             Self::Cluster => "cluster",
+            Self::Public => "public",
         })
     }
 }
@@ -79,6 +90,7 @@ impl JsonSchema for Network {
                 name("host", "That of its node, including the node's loopback addresses."),
                 name("none", "Only a loopback interface of its own. The program can't reach the cluster."),
                 name("cluster", "Only its own steps, questions, files and models."),
+                name("public", "As `cluster`, and all hosts that are not private, through a proxy of its node."),
                 {
                     "type": "array",
                     "items": entry,
@@ -88,6 +100,11 @@ impl JsonSchema for Network {
             ],
         })
     }
+}
+
+/// R205: generated clients send the defaults of a schema, and `host` would give each of their sandboxes the node's network.
+pub(super) fn remove_default(schema: &mut Schema) {
+    schema.remove("default");
 }
 
 impl FromStr for NetworkValue {
@@ -100,7 +117,7 @@ impl FromStr for NetworkValue {
         if !text.contains(['.', ':', ',', '*']) {
             let shown = &text[..text.floor_char_boundary(64)];
             let message =
-                format!("{shown:?} is no network: use host, none, cluster, or hosts such as pypi.org,*.example.com");
+                format!("{shown:?} is no network: use host, none, cluster, public, or hosts such as pypi.org");
             return Err(ErrorBody::new(crate::ErrorCode::InvalidRequest, message));
         }
         Ok(Self { network: Network::Cluster, hosts: text.split(',').map(str::parse).collect::<Result<_, _>>()? })
@@ -132,24 +149,44 @@ impl JobRequest {
         self
     }
 
-    /// Lets a job with [`Network::Cluster`] call this function as a step.
+    /// Lets a job in a sandbox call this function as a step.
     #[must_use]
     pub fn allow_function(mut self, name: impl Into<String>) -> Self {
         self.allow_functions.push(name.into());
         self
     }
+}
 
-    /// Checks that a step reaches no more than a job with [`Network::Cluster`], these hosts and these functions (R79).
+impl ProgramOptions {
+    /// Whether it reaches all that a program with this network and these hosts does (R79).
+    #[must_use]
+    pub fn reaches_all_of(&self, network: Network, hosts: &[AllowedHost]) -> bool {
+        let are_listed = || hosts.iter().all(|entry| entry.is_within(&self.hosts));
+        match (self.network, network) {
+            (Network::Host, _) | (_, Network::None) => true,
+            (Network::None, _) | (_, Network::Host) => false,
+            (Network::Cluster, Network::Cluster) => are_listed(),
+            // R208: a list may lead to the private addresses that its node allows.
+            (Network::Public, Network::Cluster) => hosts.is_empty(),
+            (Network::Public, Network::Public) if self.hosts.is_empty() => true,
+            (_, Network::Public) => !hosts.is_empty() && are_listed(),
+        }
+    }
+
+    /// Checks that a step, with what it has inherited, reaches no more than its job with these options (R79).
     ///
     /// # Errors
-    /// `invalid_request`, with the first entry that would widen it.
-    pub fn check_within(&self, hosts: &[AllowedHost], functions: &[String]) -> Result<(), ErrorBody> {
+    /// `invalid_request`, with what would widen it.
+    pub fn check_step(&self, step: &JobRequest) -> Result<(), ErrorBody> {
         let hint = "A step can narrow what its job reaches, never widen it.";
-        if let Some(entry) = self.hosts.iter().find(|entry| !entry.is_within(hosts)) {
-            let has = Network::Cluster.text(hosts);
-            return Err(invalid(format!("the step would reach {entry}, but its job has the network {has}"), hint));
+        if self.network.has_proxy() && !self.reaches_all_of(step.network, &step.hosts) {
+            let entry = step.hosts.iter().find(|entry| !entry.is_within(&self.hosts));
+            let more = entry.map_or_else(|| format!("the network {}", step.network), ToString::to_string);
+            let has = self.network.text(&self.hosts);
+            return Err(invalid(format!("the step would reach {more}, but its job has the network {has}"), hint));
         }
-        match self.allow_functions.iter().find(|name| !functions.contains(name)) {
+        match step.allow_functions.iter().find(|name| self.has_limited_token() && !self.allow_functions.contains(name))
+        {
             Some(name) => Err(invalid(format!("the step could call the function {name}, but its job can't"), hint)),
             None => Ok(()),
         }
@@ -162,7 +199,7 @@ impl<'de> Visitor<'de> for NameOrList {
     type Value = NetworkValue;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("\"host\", \"none\", \"cluster\" or a list of hosts")
+        f.write_str("\"host\", \"none\", \"cluster\", \"public\" or a list of hosts")
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<NetworkValue, E> {
@@ -179,9 +216,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::JobTerms;
     use crate::codec::{decode_body, encode_body};
-    use crate::program::{Program, ProgramOptions};
+    use crate::program::Program;
+    use crate::{Isolation, JobTerms};
 
     fn job(network: &str) -> JobRequest {
         let NetworkValue { network, hosts } = network.parse().unwrap();
@@ -194,6 +231,7 @@ mod tests {
             ("host", json!("host")),
             ("none", json!("none")),
             ("cluster", json!("cluster")),
+            ("public", json!("public")),
             ("a.example, *.B.example:8443", json!(["a.example", "*.b.example:8443"])),
         ] {
             let job = job(flag);
@@ -212,9 +250,34 @@ mod tests {
     }
 
     #[test]
+    fn json_tells_a_sandbox_on_the_nodes_network_from_one_that_names_none() {
+        for (members, isolation) in [
+            (r#""sandbox": true"#, Isolation::Untrusted),
+            (r#""sandbox": true, "network": "host""#, Isolation::UntrustedOnHost),
+            (r#""network": "host", "seccomp": true"#, Isolation::UntrustedOnHost),
+            (r#""network": "host", "image": "python:3.12""#, Isolation::Trusted),
+        ] {
+            let job = JobRequest::from_json(&format!(r#"{{"command": ["true"], {members}}}"#)).unwrap();
+            assert_eq!(job.isolation(), isolation, "{members}");
+            assert_eq!(serde_json::from_value::<JobRequest>(json!(job)).unwrap(), job);
+            assert_eq!(decode_body::<JobRequest>(&encode_body(&job).unwrap()).unwrap(), job);
+        }
+    }
+
+    #[test]
+    fn the_list_of_a_step_below_the_network_public_reaches_only_public_addresses() {
+        let public = ProgramOptions::of(&job("public"));
+        let mut step = job("a.example");
+        public.clone().pass_to_step(&mut step);
+        assert_eq!((step.network, public.check_step(&step)), (Network::Public, Ok(())));
+        assert!(public.check_step(&job("a.example")).is_err(), "its node may allow private addresses to a list");
+        assert!(ProgramOptions::of(&step).check_step(&job("public")).is_err());
+    }
+
+    #[test]
     fn a_wrong_network_is_refused_with_what_to_write() {
         for (member, expected) in [
-            (r#""network": "bridge""#, "use host, none, cluster, or hosts such as"),
+            (r#""network": "bridge""#, "use host, none, cluster, public, or hosts such as"),
             (r#""network": ["cluster", "a.example"]"#, "can't be in a list"),
             (r#""network": true"#, "or a list of hosts"),
             (r#""hosts": ["a.example"]"#, "write them as the value of `network`"),
@@ -245,10 +308,11 @@ mod tests {
             (job("x.a.example:443"), Some(job("x.a.example:443"))),
             (job("b.example:22"), None),
             (job("a.example"), None),
+            (job("public"), None),
             (job("cluster").allow_function("g"), None),
         ] {
-            let checked = step.check_within(&requester.hosts, &requester.allow_functions);
             ProgramOptions::of(&requester).pass_to_step(&mut step);
+            let checked = ProgramOptions::of(&requester).check_step(&step);
             let expected = expected.map(|job| JobRequest { seccomp: Some(true), ..job.sandbox() });
             assert_eq!(checked.ok().map(|()| step), expected);
         }

@@ -136,7 +136,7 @@ impl Constraint {
 }
 
 impl JobRequest {
-    /// Runs it in a sandbox.
+    /// Runs it in a sandbox, as code that is not trusted. Unless it names a network, it has [`Network::Cluster`].
     #[must_use]
     pub const fn sandbox(mut self) -> Self {
         self.sandbox = true;
@@ -147,6 +147,7 @@ impl JobRequest {
     #[must_use]
     pub const fn network(mut self, network: Network) -> Self {
         self.network = network;
+        self.names_host_network = matches!(network, Network::Host);
         self
     }
 
@@ -169,10 +170,7 @@ impl JobRequest {
     /// Whether it asks for a sandbox, or for something that needs one.
     #[must_use]
     pub const fn is_sandboxed(&self) -> bool {
-        self.sandbox
-            || self.image.is_some()
-            || !matches!(self.network, Network::Host)
-            || matches!(self.seccomp, Some(true))
+        self.is_untrusted() || self.image.is_some()
     }
 
     /// Whether it says what to run: a command, a function, or an image.

@@ -1,7 +1,7 @@
 //! Checks the models of a definition, and says which key is wrong. Apply does not call this, so it may become stricter.
 
 use super::{ANY_MODEL_OR_TEAM, ModelProvider, Models};
-use crate::cost::Money;
+use crate::cost::{Money, Price};
 use crate::definition::check_short_name;
 use crate::limits::{
     MODEL_NAME_BYTES_MAX, MODEL_PROVIDERS_MAX, MODELS_MAX, PROVIDER_RETRIES_MAX, PROVIDER_TEXT_BYTES_MAX,
@@ -79,7 +79,7 @@ impl Models {
 }
 
 impl ModelProvider {
-    fn checked_fields(&self) -> [(&'static str, ModelsCheckResult); 10] {
+    fn checked_fields(&self) -> [(&'static str, ModelsCheckResult); 13] {
         let Self { url, model, secret, .. } = self;
         let is_text = (1..=PROVIDER_TEXT_BYTES_MAX).contains(&model.len()) && !model.contains(char::is_control);
         let retries = format!("Allow at most {PROVIDER_RETRIES_MAX}.");
@@ -88,6 +88,9 @@ impl ModelProvider {
             ("model", require(is_text, "this can't be a model", "Write the provider's name for it.")),
             ("secret", secret.as_deref().map_or(Ok(()), check_key_name)),
             ("price", self.check_price()),
+            ("price_above", self.check_other_prices(self.price_above.iter().flat_map(|steps| steps.values()))),
+            ("tier_prices", self.check_other_prices(self.tier_prices.values())),
+            ("tool_reserve", require(self.tool_reserve <= Some(Money::MAX), "this amount is too high", "Lower it.")),
             ("timeout_ms", check_time(self.timeout_ms)),
             ("idle_timeout_ms", check_time(self.idle_timeout_ms)),
             ("retries", require(self.retries <= PROVIDER_RETRIES_MAX, "these are too many retries", &retries)),
@@ -101,12 +104,24 @@ impl ModelProvider {
         let Self { price, cache_write_price, long_cache_write_price, audio_input_price, audio_output_price, .. } =
             *self;
         let special = [cache_write_price, long_cache_write_price, audio_input_price, audio_output_price];
-        let highest = special.into_iter().max().flatten();
+        let of_tools = [self.image_input_price, self.image_output_price, self.web_search_price];
+        let highest = special.into_iter().chain(of_tools).max().flatten();
         require(price.is_some() || highest.is_none(), "it lacks the price of other tokens", "Add `price`.")?;
         let fits = highest.max(price.map(|price| price.input.max(price.output))) <= Some(Money::MAX);
         require(fits, "this price is too high", "Write what a million tokens cost.")?;
         let is_cache_cheaper = self.cached_input_price <= price.map(|price| price.input);
         require(is_cache_cheaper, "cached input costs more than other input", "Check both prices.")
+    }
+
+    fn check_other_prices<'p>(&self, mut prices: impl Iterator<Item = &'p Price>) -> ModelsCheckResult {
+        prices.try_for_each(|other| {
+            require(self.price.is_some(), "it lacks the usual price", "Add `price`.")?;
+            let lacks_output =
+                other.output == Money::ZERO && self.price.is_some_and(|price| price.output > Money::ZERO);
+            require(!lacks_output, "one of these prices lacks `output`", "Write both `input` and `output`.")?;
+            let fits = other.input.max(other.output) <= Money::MAX;
+            require(fits, "this price is too high", "Write what a million tokens cost.")
+        })
     }
 }
 

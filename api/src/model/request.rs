@@ -19,6 +19,9 @@ pub enum ModelRequest {
     List {
         /// Whether all nodes are asked for the health of the providers.
         with_health: bool,
+        /// How fresh the answer must be.
+        #[serde(default)]
+        read: crate::ReadLevel,
     },
     /// Sends the beginning of a body that is too large for `Ask`.
     Send(ModelPart),
@@ -109,6 +112,10 @@ pub enum ModelEndpoint {
     Messages,
     /// Anthropic's `messages/count_tokens`.
     CountTokens,
+    /// `responses/input_tokens`.
+    ResponseTokens,
+    /// `responses/compact`.
+    Compaction,
 }
 
 /// The attempt of a job that makes a request to a model.
@@ -289,7 +296,15 @@ impl ProviderView {
 
 impl ModelEndpoint {
     /// All of them.
-    pub const ALL: [Self; 5] = [Self::Chat, Self::Embeddings, Self::Responses, Self::Messages, Self::CountTokens];
+    pub const ALL: [Self; 7] = [
+        Self::Chat,
+        Self::Embeddings,
+        Self::Responses,
+        Self::Messages,
+        Self::CountTokens,
+        Self::ResponseTokens,
+        Self::Compaction,
+    ];
 
     /// Its path beneath a base URL.
     #[must_use]
@@ -300,6 +315,8 @@ impl ModelEndpoint {
             Self::Responses => "responses",
             Self::Messages => "messages",
             Self::CountTokens => "messages/count_tokens",
+            Self::ResponseTokens => "responses/input_tokens",
+            Self::Compaction => "responses/compact",
         }
     }
 
@@ -309,12 +326,26 @@ impl ModelEndpoint {
         matches!(self, Self::Messages | Self::CountTokens)
     }
 
+    /// Whether it has the format of Responses.
+    #[must_use]
+    pub const fn is_responses(self) -> bool {
+        matches!(self, Self::Responses | Self::ResponseTokens | Self::Compaction)
+    }
+
+    /// Whether it only counts tokens, which costs nothing.
+    #[must_use]
+    pub const fn counts_tokens(self) -> bool {
+        matches!(self, Self::CountTokens | Self::ResponseTokens)
+    }
+
     /// The headers of a caller that providers get, because they choose a version or features of the format.
     #[must_use]
     pub const fn headers(self) -> &'static [&'static str] {
         match self {
             Self::Chat | Self::Embeddings => &[],
-            Self::Responses => &["openai-beta", "x-openai-internal-codex-responses-lite"],
+            Self::Responses | Self::ResponseTokens | Self::Compaction => {
+                &["openai-beta", "x-openai-internal-codex-responses-lite"]
+            }
             Self::Messages | Self::CountTokens => &["anthropic-version", "anthropic-beta"],
         }
     }

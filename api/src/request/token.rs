@@ -35,11 +35,30 @@ pub struct CreateToken {
     pub pool: Option<Box<Pool>>,
 }
 
-/// Revoke a token, and close its connections.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// Revoke a token, close its connections, and end the rights of its jobs and definitions. That includes the work of expired and replaced
+/// tokens with this name or person.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokeToken {
     /// The token's name.
     pub name: String,
+    /// Whether its jobs and definitions keep their rights, as after a logout.
+    #[serde(default)]
+    pub keeps_work: bool,
+    /// The name of a token that gets its jobs and definitions, which then keep their rights.
+    #[serde(default)]
+    pub transfer_to: Option<String>,
+    /// Whether nothing is changed. The reply is then `TokenWork`.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// Begins or ends a login to the console: a second secret that stands for the caller's token (R223).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LoginRequest {
+    /// Begins the login whose secret has this SHA-256, in hexadecimal.
+    Open(String),
+    /// Ends the login with whose secret this request is made.
+    Close,
 }
 
 /// Issue a certificate for a node. Needs a join token. A repeated request with the same key gets the same answer.

@@ -47,6 +47,9 @@ pub struct OpenWorker {
     /// while its version is deployed.
     #[serde(default)]
     pub schedules: BTreeMap<String, Schedule>,
+    /// Whether it understands `is_trial` of a call. Only such workers get the runs of trials.
+    #[serde(default)]
+    pub runs_trials: bool,
 }
 
 /// A long poll for orders. Answered as soon as there are any, or when the time is up.

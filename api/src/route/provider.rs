@@ -14,11 +14,24 @@ use crate::limits::ROUTE_PROVIDER_BYTES_MAX;
 pub struct IdentityProvider {
     /// Its identifier, exactly as the claim `iss` of its tokens has it, such as `https://id.example.com`.
     pub issuer: String,
-    /// A value that the claim `aud` must have: the id of the client for ID tokens, or that of the API for access tokens.
+    /// The id of your client or API, as the claim `aud` has it. Where `aud` identifies no application, `azp` or `client_id` must have it.
     pub audience: String,
 }
 
 impl IdentityProvider {
+    /// The audience that this provider gives to the access tokens of all its clients: Keycloak and Okta have one.
+    #[must_use]
+    pub fn shared_audience(&self) -> Option<&'static str> {
+        let of_keycloak = self.issuer.contains("/realms/").then_some("account");
+        of_keycloak.or_else(|| self.issuer.ends_with("/oauth2/default").then_some("api://default"))
+    }
+
+    /// Whether its audience is that one. Such a route admits no user, because it would admit those of all applications.
+    #[must_use]
+    pub fn has_shared_audience(&self) -> bool {
+        self.shared_audience() == Some(self.audience.as_str())
+    }
+
     pub(super) fn check(&self) -> RouteCheckResult {
         let fits = |text: &str| (1..=ROUTE_PROVIDER_BYTES_MAX).contains(&text.len());
         if !fits(&self.issuer) || !is_issuer(&self.issuer) {

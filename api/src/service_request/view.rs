@@ -91,6 +91,21 @@ pub struct ServiceView {
     /// The versions on which jobs have begun and not ended, the newest first.
     #[serde(default)]
     pub versions: Vec<ServiceVersion>,
+    /// The version that a rollback would restore, if there is one.
+    #[serde(default)]
+    pub rollback_version: Option<u32>,
+    /// The gateways whose responses of the last hour are missing in `traffic`, wholly or in part. At most 10.
+    #[serde(default)]
+    pub traffic_gaps: Vec<TrafficGap>,
+}
+
+/// A gateway keeps its counts in memory, so they are lost when its node stops.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TrafficGap {
+    /// The node.
+    pub node: String,
+    /// When it started: earlier responses are missing. Null if it did not answer, so that all are missing.
+    pub until_ms: Option<u64>,
 }
 
 /// A version of a service, with the jobs that depend on it.
@@ -128,7 +143,7 @@ pub struct TrafficMinute {
     pub refused: u64,
     /// Those with a higher status.
     pub failed: u64,
-    /// An estimate of the microseconds within which half of the responses began.
+    /// Microseconds within which at least half of the responses began. It is at most 50 % above the median.
     #[serde(default)]
     pub p50_us: Option<u64>,
     /// The same for 99 % of them.

@@ -25,7 +25,7 @@ pub struct CopiedLedger {
     pub records: u64,
 }
 
-/// A copy of the ledger, which its node keeps until two newer ones were asked for.
+/// A copy of the ledger, which its node keeps while a backup runs, and until two newer ones were asked for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LedgerCopy {
     /// Its number on that node.

@@ -338,6 +338,9 @@ pub struct JobView {
     /// Whether its agent got a recorded answer of a model, although the instructions or the tools had changed.
     #[serde(default)]
     pub has_reused_turns: bool,
+    /// Its newest retry, if it has ended without success, and was retried.
+    #[serde(default)]
+    pub retried_by: Option<JobId>,
 }
 
 /// A job as a row of a list.
@@ -385,6 +388,9 @@ pub struct JobSummary {
     /// Its team. None: `default`.
     #[serde(default)]
     pub team: Option<String>,
+    /// Its newest retry, if it has ended without success, and was retried.
+    #[serde(default)]
+    pub retried_by: Option<JobId>,
 }
 
 /// One page of a list, in the order asked for.

@@ -9,8 +9,8 @@ use crate::cost::Budget;
 use crate::files::{FilesDigest, JobFiles};
 use crate::job::program::{Program, ProgramOptions};
 use crate::job::{
-    After, AllowedHost, Constraint, CountedResources, ImageRef, KillSignal, Limits, Network, NotifyFormat, NotifyOn,
-    Resources, Restart, RetryPolicy, Timeouts, Tty, WorkspaceFiles,
+    After, AllowedHost, Constraint, CountedResources, ImageRef, Isolation, KillSignal, Limits, Network, NotifyFormat,
+    NotifyOn, Resources, Restart, RetryPolicy, Timeouts, Tty, WorkspaceFiles,
 };
 
 /// The settings of a job, apart from its command, queue and priority. Of its standard input, only the size is shown.
@@ -120,7 +120,7 @@ pub struct JobTerms {
     #[schemars(skip)]
     #[serde(default)]
     pub hosts: Vec<AllowedHost>,
-    /// With the network `cluster` or a list of hosts: the functions that it may call as steps.
+    /// In a sandbox: the functions that it may call as steps.
     #[serde(default)]
     pub allow_functions: Vec<String>,
     /// The named file set in which it starts, and which it saves.
@@ -141,9 +141,21 @@ pub struct JobTerms {
     /// What its files do if its workspace exists.
     #[serde(default)]
     pub workspace_files: Option<WorkspaceFiles>,
+    /// How far it is trusted. None for a call, and for a command that keeps the rules of version 0.4.
+    #[serde(default)]
+    pub isolation: Option<Isolation>,
 }
 
 crate::job::one_member::impl_serde!(JobTerms);
+
+impl JobTerms {
+    /// Whether it has limits on memory and processes, unless it names its own.
+    #[must_use]
+    pub fn has_default_limits(&self) -> bool {
+        let Self { sandbox, network, seccomp, isolation, .. } = *self;
+        ProgramOptions { sandbox, network, seccomp, isolation, ..ProgramOptions::default() }.has_default_limits()
+    }
+}
 
 /// The terms of a job that has this program. The other fields are for the caller to fill in.
 #[doc(hidden)]
@@ -170,6 +182,8 @@ impl From<Program> for JobTerms {
             seccomp: _,
             ignore_trigger,
             workspace_files,
+            isolation,
+            names_code_on_node: _,
         } = options;
         Self {
             env,
@@ -192,6 +206,7 @@ impl From<Program> for JobTerms {
             seccomp,
             ignore_trigger,
             workspace_files,
+            isolation,
             ..Self::default()
         }
     }

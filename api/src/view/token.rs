@@ -51,3 +51,25 @@ pub struct CreatedToken {
     /// Addresses of the cluster's nodes.
     pub addresses: Vec<String>,
 }
+
+/// The jobs and definitions that a token answers for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenWork {
+    /// Jobs and arrays that have not ended, without steps and the instances of services.
+    pub jobs: WorkNames,
+    /// Definitions with a schedule, an event or a webhook.
+    pub triggers: WorkNames,
+    /// Services.
+    pub services: WorkNames,
+    /// Whether a revocation can stop or transfer them. It can't before `quorla cluster upgrade finish`.
+    pub is_revocable: bool,
+}
+
+/// One kind of a token's work.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WorkNames {
+    /// How many there are.
+    pub count: u64,
+    /// The names of the first few.
+    pub names: Vec<String>,
+}

@@ -96,6 +96,9 @@ pub struct Call {
     /// The context that the job was submitted with, or has inherited as a step.
     #[serde(default)]
     pub context: BTreeMap<String, String>,
+    /// Whether it is a run of a trial. The worker then runs no local step, and fails the call unless the function allows trials.
+    #[serde(default)]
+    pub is_trial: bool,
 }
 
 /// How many bytes a call may send to the ledger. A larger result must become a file set.

@@ -102,7 +102,7 @@ async fn kinds(client: &Client) -> Result<[Kind; 6], Fault> {
     let kind = |name, words, job, goal_ms| Kind { name, words, job, goal_ms, latencies: Latencies::new() };
     Ok([
         kind("plain", "without a sandbox", plain(), None),
-        kind("sandbox", "in a sandbox", plain().sandbox(), Some(SANDBOX_MS_GOAL)),
+        kind("sandbox", "in a sandbox on the host", plain().sandbox().network(Network::Host), Some(SANDBOX_MS_GOAL)),
         kind("no_network", "without a network", plain().network(Network::None), Some(SANDBOX_MS_GOAL)),
         kind("hosts", "with a list of hosts", plain().hosts([host.clone()]), Some(HOSTS_MS_GOAL)),
         kind("image", "in an image", in_image.clone(), Some(IMAGE_MS_GOAL)),

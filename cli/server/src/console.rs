@@ -80,8 +80,12 @@ impl Sessions for Gate {
         opened.await.map(|token| token.to_string())
     }
 
-    async fn close(&self, token: &str) -> Result<(), ErrorBody> {
-        self.0.close_session(&parse(token)?).await
+    async fn open_for(&self, token: &str, request: &Extensions) -> Result<String, ErrorBody> {
+        self.0.open_login(&parse(token)?, request).await.map(|login| login.to_string())
+    }
+
+    async fn close(&self, token: &str, request: &Extensions) -> Result<(), ErrorBody> {
+        self.0.close_session(&parse(token)?, request).await
     }
 
     fn note_failure(&self, request: &Extensions, error: &ErrorBody) {

@@ -89,10 +89,10 @@ pub(crate) async fn run(arguments: &Dev, session: &Session, output: &Output) -> 
         log_filter: flags.log_filter.clone().unwrap_or_else(|| "info".to_owned()),
         voters: arguments.voters.map(usize::from),
         overrides: flags.set.clone(),
-        environment: vec![(
-            "QUORLA__RESOURCES__PATH".to_owned(),
-            path_of_jobs(&std::env::var("PATH").unwrap_or_default()),
-        )],
+        environment: vec![
+            ("QUORLA__RESOURCES__PATH".to_owned(), path_of_jobs(&std::env::var("PATH").unwrap_or_default())),
+            ("QUORLA__RESOURCES__TEAM_SEPARATION".to_owned(), "partial".to_owned()),
+        ],
         ports,
         wants_cgroups: true,
         gateways: kept::gateways(flags.port, directory, nodes),

@@ -31,6 +31,9 @@ pub(crate) struct State {
 pub(crate) struct Reset {
     #[command(flatten)]
     named: AgentSelector,
+    /// Refuse unless this is the newest version of the state
+    #[arg(long, value_name = "VERSION", value_parser = whole::<u64>)]
+    if_version: Option<u64>,
     /// Idempotency key: a command that is repeated with the same key takes effect once
     #[arg(long, value_name = "KEY", value_parser = key())]
     idempotency_key: Option<String>,
@@ -66,6 +69,6 @@ pub(super) async fn rollback(rollback: Rollback, session: &Session, output: &Out
 
 pub(super) async fn change(which: Reset, to: Option<u64>, session: &Session, output: &Output) -> Result<Exit, Fault> {
     let client = session.connect().await?.client;
-    let view = client.change_agent_state(which.named.key(), to, which.idempotency_key).await?;
+    let view = client.change_agent_state_at(which.named.key(), to, which.if_version, which.idempotency_key).await?;
     printed(output, &document(&view, client.server_ms()), Exit::OK)
 }

@@ -1,9 +1,11 @@
 //! `quorla cluster upgrade`. Its `check` says whether a node can be restarted now, which one is next, and what can't be undone.
 
+mod definitions;
 mod ends;
 mod finish;
 mod libraries;
 mod plan;
+mod routes;
 
 use clap::Subcommand;
 use quorla_client::MembersView;
@@ -71,7 +73,13 @@ async fn check(build: &Build, session: &Session, output: &Output) -> Result<Exit
     plan.next.take_if(|_| !libraries.is_empty());
     plan.against.extend_from_slice(&libraries);
     if let Some(next) = &plan.next {
+        if status.needs.command_version < build.command_version {
+            plan.refuses = routes::refused(&client).await?;
+        }
         plan.ends = ends::on_node(&client, next).await?;
+    }
+    if plan.against.is_empty() && status.needs.command_version < build.command_version {
+        plan.at_next_apply = definitions::changes(&client).await?;
     }
     show(&plan, output)?;
     if plan.against.is_empty() {
@@ -108,11 +116,20 @@ fn show(plan: &Plan, output: &Output) -> Result<(), Fault> {
     words.pair("this program", &plan.program);
     words.pair("restart now", if plan.against.is_empty() { "safe, one node at a time" } else { "not now" });
     words.maybe("next", plan.next.as_ref());
+    for refused in &plan.refuses {
+        words.pair("it will refuse", refused);
+    }
     for ended in &plan.ends {
         words.pair("restarting it stops", ended);
     }
+    for change in &plan.changes {
+        words.pair("changes for jobs", change);
+    }
     for undoable in &plan.lasting {
         words.pair("can't be undone", undoable);
+    }
+    for change in &plan.at_next_apply {
+        words.pair("at its next apply", change);
     }
     output.raw(b"\n")?;
     output.document(&Document { json: json(plan), table: words, ids: Vec::new() })

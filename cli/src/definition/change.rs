@@ -20,7 +20,7 @@ pub(super) const PAUSE_EXAMPLES: &str = "Example:\n  quorla definition pause nig
 pub(super) const ROLLBACK_EXAMPLES: &str = "Examples:\n  quorla definition rollback nightly\n  \
     quorla definition rollback nightly 2 --dry-run\n\n\
     The earlier version is stored again with a new number, so a second rollback without a number undoes the first. \
-    `quorla definition history` lists the versions.";
+    That of a service is refused instead. `quorla definition history` lists the versions.";
 
 /// The definition to change.
 #[derive(Debug, Args)]
@@ -28,6 +28,9 @@ pub(crate) struct Target {
     /// Name of the definition
     #[arg(value_name = "DEFINITION")]
     name: String,
+    /// Refuse unless this is the current version
+    #[arg(long, value_name = "VERSION", value_parser = whole::<u32>, conflicts_with = "dry_run")]
+    if_version: Option<u32>,
     /// Idempotency key: a command that is repeated with the same key takes effect once
     #[arg(long, value_name = "KEY", value_parser = key())]
     idempotency_key: Option<String>,
@@ -71,7 +74,7 @@ pub(super) async fn remove(target: Target, session: &Session, output: &Output) -
 }
 
 async fn run(target: Target, change: DefinitionChange, session: &Session, output: &Output) -> Result<Exit, Fault> {
-    let Target { name, idempotency_key, dry_run } = target;
+    let Target { name, if_version, idempotency_key, dry_run } = target;
     let connected = session.connect().await?;
     let client = &connected.client;
     let mut table = Table::pairs();
@@ -86,7 +89,7 @@ async fn run(target: Target, change: DefinitionChange, session: &Session, output
         let effect = effect(client, &name, &change).await?;
         table.pair("would be", &effect);
         serde_json::json!({"name": name, "would_be": effect, "dry_run": true})
-    } else if let Some(summary) = client.change_definition(&name, change, idempotency_key).await? {
+    } else if let Some(summary) = client.change_definition_at(&name, change, if_version, idempotency_key).await? {
         table.pair("version", summary.version);
         add_state(&mut table, &summary, client.server_ms());
         json(&summary)
@@ -104,7 +107,13 @@ async fn run(target: Target, change: DefinitionChange, session: &Session, output
 /// What a change would do. Fails if the definition or the version does not exist, or the caller may not change it.
 async fn effect(client: &Client, name: &str, change: &DefinitionChange) -> Result<String, Fault> {
     let request_id = client.draw_request_id();
-    let request = ChangeDefinition { request_id, name: name.to_owned(), change: change.clone(), idempotency_key: None };
+    let request = ChangeDefinition {
+        request_id,
+        name: name.to_owned(),
+        change: change.clone(),
+        idempotency_key: None,
+        if_version: None,
+    };
     let checked = DryRun::of(client, &Request::Definition(DefinitionRequest::Change(request))).await?;
     let covers = |definition: &Definition| definition.jobs().try_for_each(|job| checked.covers(&job.queue, Some(name)));
     let DefinitionView { version: current, definition, .. } = client.definition(name, None).await?;

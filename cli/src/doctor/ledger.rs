@@ -16,6 +16,7 @@ pub(super) async fn findings(client: &Client, status: &ClusterStatus) -> Vec<Fin
         found.extend(super::teams::finding(&teams, &status.nodes));
         found.extend(super::teams::of_retention(&teams));
     }
+    found.extend(super::sandboxes::finding(client).await.ok().flatten());
     if let Ok(tokens) = client.tokens().await {
         found.extend(super::pools::findings(&tokens, &status.nodes, wall_ms()));
     }

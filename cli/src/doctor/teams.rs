@@ -28,7 +28,7 @@ pub(super) fn finding(teams: &[TeamView], nodes: &[NodeView]) -> Option<Finding>
     Some(Finding::warning(
         CHECK,
         format!("jobs of default can run as root or as the node's user on {named}, and so read what all teams have"),
-        "on these nodes, set resources.run_as_default and take root out of resources.run_as; or: quorla team set default \
+        "on these nodes, remove resources.run_as_default and take root out of resources.run_as; or: quorla team set default \
          --sandbox; or give tokens without a team only to administrators",
     ))
 }

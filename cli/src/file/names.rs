@@ -24,7 +24,7 @@ pub(super) const PUT_EXAMPLES: &str = "Examples:\n  quorla file put ./etc --name
     Only content that the cluster lacks is sent, so an interrupted upload continues when you repeat it. Each put with other \
     content adds a version to the name, and the last 10 are kept. A set without a name expires after an hour, unless a job \
     uses it.\n\n\
-    .git, .env*, .DS_Store and files that .gitignore or .quorlaignore excludes are skipped. A line !NAME in .quorlaignore sends \
+    .git, .env*, credentials, and files that git or .quorlaignore excludes are skipped. A line !NAME in .quorlaignore sends \
     NAME anyway.\n\n\
     If the output is not a terminal and no format was chosen, it is only the digest.";
 
@@ -37,7 +37,7 @@ pub(crate) struct Put {
     /// Keep the set under this name, as its newest version
     #[arg(short, long, value_name = "SET_NAME", value_parser = name)]
     name: Option<String>,
-    /// Also upload .git, .env*, .DS_Store and files that .gitignore or .quorlaignore excludes
+    /// Also upload .git, .env*, credentials, and files that git or .quorlaignore excludes
     #[arg(long)]
     no_ignore: bool,
     #[arg(long, help = PARTIAL_HELP)]

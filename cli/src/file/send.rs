@@ -29,7 +29,7 @@ pub(crate) struct FileFlags {
     /// Start in a copy of this directory, file, named set or job:JOB; NAME= puts it into a subdirectory; repeatable
     #[arg(long, value_name = "[NAME=]DIR", value_parser = source::parser())]
     files: Vec<Source>,
-    /// Also upload .git, .env*, .DS_Store and files that .gitignore or .quorlaignore excludes
+    /// Also upload .git, .env*, credentials, and files that git or .quorlaignore excludes
     #[arg(long, requires = "files")]
     no_ignore: bool,
     #[arg(long, requires = "files", help = super::PARTIAL_HELP)]

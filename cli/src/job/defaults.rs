@@ -20,7 +20,7 @@ impl Defaults {
                 group.retain(|name, value| usual.get(name) != Some(value));
                 !group.is_empty()
             }
-            (value, usual) => value != usual,
+            (value, usual) => value != usual || (name == "network" && flags.names_host_network),
         });
         Self(said)
     }

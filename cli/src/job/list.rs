@@ -100,7 +100,7 @@ pub(super) async fn run(arguments: List, session: &Session, output: &Output) -> 
 }
 
 /// Requests pages until there are enough rows or no page is left. Also returns the number of requests.
-async fn gather(client: &Client, mut query: ListQuery, limit: u32) -> Result<(JobPage, u32), Fault> {
+pub(super) async fn gather(client: &Client, mut query: ListQuery, limit: u32) -> Result<(JobPage, u32), Fault> {
     let limit = usize::try_from(limit).expect("a bounded number of rows");
     let mut all = JobPage { jobs: Vec::new(), next: None, examined: 0, incomplete: None };
     for requests in 1.. {

@@ -201,6 +201,9 @@ async fn check(client: &Client, job: &JobView) -> Result<(), Error> {
     let retry = quorla_client::Retry { job_id: client.draw_job_id(), of: job.id, idempotency_key: None };
     let checked = DryRun::of(client, &Request::Retry(retry)).await?;
     checked.covers(&job.queue, Some(&job.name))?;
+    if let Some(by) = job.retried_by {
+        return Err(checked.refusal(ErrorCode::InvalidRequest, &format!("it was retried already, as {by}")));
+    }
     match job.state.is_ended() {
         true => Ok(()),
         false => Err(checked.refusal(ErrorCode::JobHasNotEnded, &format!("it has not ended ({})", job.state))),

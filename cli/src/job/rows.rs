@@ -128,6 +128,7 @@ mod tests {
             phase: None,
             step_of: None,
             due: None,
+            retried_by: None,
             team: None,
         }
     }

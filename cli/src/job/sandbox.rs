@@ -10,39 +10,43 @@ use quorla_client::{ImageRef, JobRequest, Network, NetworkValue};
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Sandbox")]
 pub(super) struct SandboxFlags {
-    /// Run in a sandbox, which sees only the job's directory and processes, and the node's /usr
+    /// Run code that you don't trust: it sees only its directory and processes and the node's /usr, has default limits, and
+    /// can use only what it was given
     #[arg(long)]
     sandbox: bool,
-    /// What the job reaches: host, none, cluster (its own steps, files and models), or that and hosts such as
-    /// pypi.org,*.example.com:8443; all but host imply --sandbox [default: host]
+    /// What the job reaches: host, none, cluster (its own steps, files and models), or that and public (all hosts that are
+    /// not private) or hosts such as pypi.org,*.example.com:8443; all but host imply --sandbox [default: cluster with
+    /// --sandbox, otherwise host]
     #[arg(long, value_parser = NetworkParser, hide_possible_values = true, value_name = "NETWORK")]
     network: Option<NetworkValue>,
-    /// Functions that a job with --network cluster or hosts may call as steps, with commas between them
+    /// Functions that a job in a sandbox may call as steps, with commas between them
     #[arg(long, value_delimiter = ',', value_name = "FUNCTION")]
     allow_functions: Vec<String>,
-    /// Run in a sandbox with the files of this image (see `quorla image list`); without a command, run the image's
+    /// Run with the files of this image (see `quorla image list`); without a command, run the image's
     /// default command
     #[arg(long, value_parser = image, value_name = "NAME")]
     image: Option<ImageRef>,
-    /// Filter system calls, and limit memory and processes by default; implies --sandbox [default: in a sandbox with
-    /// the network cluster, a list of hosts or a workspace]
+    /// Filter system calls; true implies --sandbox [default: in a sandbox or an image]
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOL")]
     seccomp: Option<bool>,
 }
 
-/// Takes any list of hosts, and lets shells complete the three names.
+/// Takes any list of hosts, and lets shells complete the names.
 #[derive(Clone)]
 struct NetworkParser;
 
 impl SandboxFlags {
     pub(super) fn apply(self, job: &mut JobRequest) {
         job.sandbox = self.sandbox;
+        let is_named = self.network.is_some();
         let NetworkValue { network, hosts } = self.network.unwrap_or_default();
         job.network = network;
         job.hosts = hosts;
         job.allow_functions = self.allow_functions;
         job.seccomp = self.seccomp;
         job.image = self.image.map(Box::new);
+        // For other jobs it is the default, and older nodes can read them.
+        job.names_host_network = is_named && network == Network::Host && job.is_untrusted();
     }
 }
 

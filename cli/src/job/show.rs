@@ -166,6 +166,7 @@ fn add_attempt(table: &mut Table, attempt: &AttemptView, on_screen: bool) {
 /// Adds the related jobs and the trace.
 fn add_relations(table: &mut Table, job: &JobView) {
     table.maybe("retry of", job.retry_of);
+    table.maybe("retried by", job.retried_by);
     table.maybe("replaced by", job.replaced_by);
     table.maybe("cached from", job.cached_from);
     table.maybe("cached tasks", job.cached_tasks);

@@ -94,7 +94,7 @@ fn add_limits(table: &mut Table, terms: &JobTerms) {
     table.maybe("may call", Some(terms.allow_functions.join(", ")).filter(|names| !names.is_empty()));
     table.maybe("image", terms.image.as_ref());
     table.maybe("seccomp", terms.seccomp.map(|is_on| if is_on { "yes" } else { "no" }));
-    if terms.seccomp == Some(true) {
+    if terms.has_default_limits() {
         let memory = size(SANDBOX_MEMORY_BYTES_DEFAULT.max(terms.resources.memory_bytes));
         let memory = format!("by default up to {memory}, on a node with cgroups; --memory-limit raises it");
         table.maybe("memory limit", limits.memory_bytes.is_none().then_some(memory));
@@ -223,6 +223,7 @@ mod tests {
             context: Default::default(),
             ignore_trigger: false,
             workspace_files: None,
+            isolation: None,
         }
     }
 

@@ -71,6 +71,7 @@ fn name(step: &StepView, level: usize) -> String {
 
 fn describe_step(step: &StepView) -> String {
     let words = match (step.kind, step.job.phase) {
+        _ if step.is_mended => "succeeded in a retry",
         (StepKind::End, Some(JobPhase::Blocked)) => "runs when its job ends",
         (StepKind::Failure, Some(JobPhase::Blocked)) => "runs if its job fails",
         (StepKind::Undo, Some(JobPhase::Blocked)) => "runs if its job does not succeed",

@@ -102,6 +102,7 @@ fn network(text: &str) -> Result<TeamSetting, String> {
     match network {
         Network::Host => Ok(TeamSetting::Network(None)),
         Network::Cluster => Ok(TeamSetting::Network(Some(hosts))),
+        Network::Public => Err("a team's limit is a list of hosts; use host to remove it".to_owned()),
         Network::None => Err("use cluster to allow no hosts, or host to remove the limit".to_owned()),
     }
 }

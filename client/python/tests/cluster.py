@@ -113,6 +113,9 @@ class Cluster:
         log = (Path(self._directory.name) / "log").read_text()
         return {url: int(pid) for pid, url in re.findall(r"process (\d+), quic \S+ (http\S+)", log)}
 
+    def restart_ended_nodes(self) -> None:
+        self._dev.send_signal(signal.SIGUSR1)
+
     def _await_gossip(self) -> None:
         """For a moment after the start, a node does not know the addresses of the others."""
         listings = (json.loads(fetch(f"{self.url}/v1/nodes", self.token)) for _ in tries())

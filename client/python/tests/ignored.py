@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import random
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -182,8 +183,47 @@ def kept_again(root: Path) -> Case:
     return Case(str(root / "kept"), ["dist/app", "web/dist/deep/app"])
 
 
+def credentials(root: Path) -> list[Case]:
+    """Each path of the command line's list, and what only looks like one. A directory that the user names is sent."""
+    source = Path(__file__).parents[3] / "formats/file-sets/src/credentials.rs"
+    known = re.findall(r'^    "(.+)",$', source.read_text(), re.MULTILINE)
+    private = [f"{path}/id_ed25519" if path == ".ssh" else path for path in known]
+    sent = {
+        ".aws/config": b"",
+        "credentials": b"",
+        "my.netrc": b"",
+        "named/.netrc": b"",
+        "web/.npmrc": b"save-exact=true\n//registry.example.com/:_authToken=${NPM_TOKEN}\n_password=\n",
+    }
+    write(root / "home", dict.fromkeys([*private, "deep/.netrc"], b"") | sent | {".quorlaignore": b"!/named/.netrc"})
+    write(root / "home", {".npmrc": b"save-exact=true\r\n//registry.example.com/:_authToken = npm_1\r\n"})
+    write(root / "few", {".netrc": b"", "run": b""})
+    return [
+        Case(str(root / "home"), sorted(sent)),
+        Case(str(root / "home/.ssh"), ["id_ed25519"]),
+        Case(str(root / "home/.kube"), ["config"]),
+        Case(str(root / "few"), ["run"], ".netrc"),
+    ]
+
+
+def global_rules(root: Path) -> list[Case]:
+    """They have the last word in each repository, and their paths begin at its top."""
+    top = root / "global"
+    files = ["a.key", "kept.key", "notes", "app/b.key", "app/notes", "out/c.key", "inner/d.key", "inner/notes"]
+    write(top, dict.fromkeys(files, b"") | {".gitignore": b"!kept.key"})
+    write(root, {"rules": b"*.key\n/notes\nout/\n"})
+    for repository in (top, top / "inner"):
+        git(repository, "init")
+    git(top, "config", "core.excludesFile", str(root / "rules"))
+    return [
+        Case(str(top), ["app/notes", "kept.key"]),
+        Case(str(top / "app"), ["notes"], "b.key"),
+        Case(str(top / "out"), ["c.key"]),
+    ]
+
+
 def cases(root: Path) -> list[Case]:
-    return [generated(root), inside(root), kept_again(root), *saved(root)]
+    return [generated(root), inside(root), kept_again(root), *saved(root), *credentials(root), *global_rules(root)]
 
 
 if __name__ == "__main__":

@@ -9,6 +9,8 @@ on() {
     export QUORLA__NODE__NAME=$1 QUORLA__NODE__DATA_DIR=$machines/$1/data QUORLA__HTTP__BIND=127.0.0.1:0
     export QUORLA__NODE__BIND=127.0.0.1:${ports[$1]} QUORLA__NODE__ADVERTISE=127.0.0.1:${ports[$1]}
     export QUORLA__CLUSTER__SEEDS=${QUORLA__CLUSTER__SEEDS:-$QUORLA__NODE__BIND} QUORLA__RESOURCES__SLOTS=8
+    # Jobs use the programs and the private directories of the tests.
+    export QUORLA__RESOURCES__RUN_AS_DEFAULT=
 }
 
 # start: starts this machine's node, as its service would.

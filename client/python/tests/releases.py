@@ -35,6 +35,7 @@ ballast = "0B"
 cpu = 2
 memory = "4GiB"
 slots = 8
+run_as_default = ""
 """
 
 

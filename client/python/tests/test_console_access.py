@@ -28,6 +28,7 @@ PAGES = {
     "/console/search?text=false": ALL,
     "/console/job?id={job}": ALL,
     "/console/output.txt?id={job}": ALL,
+    "/console/stuck?like={job}": ALL,
     "/console/questions": ALL,
     "/console/functions": ALL,
     "/console/function?name=described": ALL,
@@ -57,6 +58,7 @@ PAGES = {
     "/console/confirm?action=cancel&job={job}": ALL,
     "/console/changes?from=1": ALL,
     "/console/others": ALL,
+    "/console/trial?id={job}": ALL,
     "/console/screen?job={job}&viewer={job}&attempt=0&version=0": ALL,
     "/console/audit": "admin operator viewer",
 }
@@ -70,7 +72,9 @@ FORMS = {
     **{action: ({"definition": "d"}, CHANGERS) for action in ["run", "pause_definition", "resume_definition"]},
     **{action: ({"service": "s"}, CHANGERS) for action in ["scale_service", "restart_service", "roll_back_service"]},
     "move_jobs": ({"service": "s", "version": "1"}, CHANGERS),
-    **{action: (AGENT, CHANGERS) for action in ["reset", "roll_back"]},
+    "retry_step": ({"job": "{job}", "step": "a"}, CHANGERS),
+    "dismiss": ({"job": "{job}"}, CHANGERS),
+    **{action: ({**AGENT, "version": "1"}, CHANGERS) for action in ["reset", "roll_back"]},
     **{action: ({"node": "n1"}, "admin operator") for action in ["drain", "undrain"]},
 }
 
@@ -266,6 +270,10 @@ def test_quorla_console_lets_in_only_its_link(site: Site) -> None:
             assert "false failed" in visitor.text(f"/console/job?id={site.job}")
             visitor.post("/console/do", {"action": "pause_queue", "queue": "forwarded", "csrf": visitor.csrf()})
             assert site.client.queue("forwarded")["paused"]
+            cookies = dict(visitor.cookies)
+            visitor.post("/console/logout", {"csrf": visitor.csrf()})
+            visitor.cookies = cookies
+            assert visitor.get("/").status == 303, "a logout ends its session"
         finally:
             console.send_signal(signal.SIGINT)
     assert console.returncode == 0

@@ -115,7 +115,7 @@ def test_output_stays_whole_when_the_node_dies_and_pages_need_no_leader(page: Pa
         [third] = [pid for url, pid in nodes.items() if not page.url.startswith(url + "/")]
         os.kill(third, signal.SIGKILL)
         expect(page.locator("#no-leader")).to_be_visible()
-        for name in ["Jobs", "Agents", "Queues", "Definitions", "Nodes"]:
+        for name in ["Jobs", "Agents", "Queues", "Definitions", "Models", "Nodes"]:
             with page.expect_navigation() as navigation:
                 page.get_by_role("navigation").get_by_role("link", name=name).click()
             assert navigation.value.status == 200, name

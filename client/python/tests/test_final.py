@@ -177,8 +177,17 @@ def announce(key: str, job: Job) -> int:
 
 def test_a_retry_does_not_publish_again(cluster: AnyCluster) -> None:
     run = cluster.run(announce, secrets.token_hex(4))
-    assert run.retry().result == effects[0]
-    assert run.retry(from_step="publish told").result == effects[0] + 1
+    retry = run.retry()
+    assert retry.result == effects[0]
+    assert retry.retry(from_step="publish told").result == effects[0] + 1
+
+
+def test_a_failed_job_is_retried_once(cluster: AnyCluster) -> None:
+    run = cluster.run(announce, secrets.token_hex(4))
+    retry = run.retry().wait()
+    with pytest.raises(quorla.Refused, match=f"it was retried already, as {retry.id}"):
+        run.retry()
+    assert cluster.client.info(run.id).get("retried_by") == retry.id
 
 
 @worker.function

@@ -97,6 +97,9 @@ def test_only_valid_tokens_of_the_provider_pass(site: Site) -> None:
         (signed("ann", kid="stranger"), "does not publish"),
         (signed("ann", aud="other"), "another audience"),
         (signed("ann", aud=None), "no claim aud"),
+        (signed("ann", aud=None, azp="other"), "another client"),
+        (signed("ann", aud="other", azp="chat"), "another audience"),
+        (signed("ann", events={"http://schemas.openid.net/event/backchannel-logout": {}}), "logout"),
         (signed("ann", iss="http://localhost"), "another issuer"),
         (signed("ann", exp=int(time.time()) - 2 * SKEW), "has expired"),
         (signed("ann", exp=None), "no claim exp"),
@@ -107,6 +110,7 @@ def test_only_valid_tokens_of_the_provider_pass(site: Site) -> None:
         refused = site.get(token)
         assert (refused.status, why in refused.json()["detail"]) == (401, True), refused.data
     assert site.get(signed("ann", aud=["other", "chat"])).status == 200
+    assert site.get(signed("ann", aud=None, client_id="chat")).status == 200
 
 
 def test_browsers_send_the_token_without_a_header_and_their_streams_end_with_it(site: Site) -> None:

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
+from unittest import mock
 
 import ignored
 import pytest
@@ -54,3 +57,14 @@ def test_the_library_sends_what_it_should(
         except quorla.Refused as refused:
             found += faults(case, None, str(refused))
     assert not found, "\n".join(found)
+
+
+def test_the_global_rules_of_git_apply_without_a_setting_or_a_repository(cluster: DevCluster, tmp_path: Path) -> None:
+    ignored.write(tmp_path, {".config/git/ignore": b"*.key", "app/a.key": b"", "app/run": b""})
+    environment = {**cluster.env, "XDG_CONFIG_HOME": str(tmp_path / ".config"), "GIT_CONFIG_GLOBAL": os.devnull}
+    command = [cluster.program, "file", "put", str(tmp_path / "app"), "-o", "id"]
+    ran = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
+    with mock.patch.dict(os.environ, environment):
+        files = cluster.put_files(tmp_path / "app")
+    assert [file.path for file in files.glob()] == ["run"]
+    assert ran.stdout.strip() == files.digest and "a.key (git's global rules)" in ran.stderr

@@ -50,8 +50,8 @@ def server(
 class Person:
     """Responds to forms."""
 
-    def __init__(self) -> None:
-        self.approves = False
+    def __init__(self, approves: bool = False) -> None:
+        self.approves = approves
         self.saw: list[Any] = []
 
     async def __call__(self, _: Any, form: Any) -> ElicitResult:
@@ -86,7 +86,13 @@ async def test_an_assistant_runs_follows_explains_and_answers(cluster: Cluster, 
         assert (question["text"], question["answers"]) == ("Deploy?", ["yes", "no"])
         assert question in (await assistant.call("overview", of="questions"))["questions"]
         assert question["id"] in (await assistant.refusal("answer", question=asks, answer="yes"))["hint"]
+        assert "can't ask" in (await assistant.refusal("answer", question=question["id"], answer="no"))["message"]
+    person = Person(approves=True)
+    async with connected(server(cluster, transport), revision, elicitation_callback=person) as assistant:
         await assistant.call("answer", question=question["id"], answer="yes")
+        assert [(form["target"]["question"], form["arguments"]["answer"]) for form in person.saw] == [
+            ("Deploy?", "yes")
+        ]
         assert await assistant.follow(asks) == "got yes\n"
 
 
@@ -335,7 +341,8 @@ async def test_assistants_continue_after_their_node_is_killed() -> None:
         cluster.quorla("node", "label", nodes["worker"]["name"], "zone=safe")
         safe = {"constraints": ["zone=safe"]}
         # Over stdio, the server is connected to the leader.
-        async with connected(command(cluster)) as local:
+        person = Person(approves=True)
+        async with connected(command(cluster), elicitation_callback=person) as local:
             async with connected((leader, cluster.token)) as remote:
                 jobs = [
                     await one.start(ASKS, options=safe, idempotency_key=f"k{n}")
@@ -346,7 +353,7 @@ async def test_assistants_continue_after_their_node_is_killed() -> None:
                     await remote.question(job)
                     cursors.append((await remote.call("output", job=job))["next"])
             os.kill(cluster.nodes()[leader], signal.SIGKILL)
-            async with connected((worker, cluster.token), extensions=[Tasks()]) as remote:
+            async with connected((worker, cluster.token), extensions=[Tasks()], elicitation_callback=person) as remote:
                 for n, one in enumerate([local, remote]):
                     assert await one.start(ASKS, options=safe, idempotency_key=f"k{n}") == jobs[n]
                     await one.call("answer", question=(await one.question(jobs[n]))["id"], answer="yes")

@@ -214,6 +214,77 @@ def test_a_budget_counts_the_reserve_for_reasoning(site: Site, kind: str) -> Non
     assert not site.provider.of(model)
 
 
+@in_each_format
+def test_a_refusal_reaches_its_caller_once_and_is_no_failure_of_the_provider(site: Site, kind: str) -> None:
+    model = site.apply_for(kind, "strict", "breaker = { failures = 1 }")
+    error = {"code": "bio_policy", "message": "not this"}
+    refusal = {"type": "response.failed", "response": {"error": error}} if kind == "responses" else {"error": error}
+    for before in (OPENING[kind], OPENING[kind] + CONTENT[kind]):
+        site.provider.script(model, Reply(events=before + events(refusal)))
+        with pytest.raises(ERRORS) as raised:
+            text_of(create(kind, site.client, model, stream=True))
+        assert "bio_policy" in str(vars(raised.value)["body"])
+    assert (len(site.provider.of(model)), site.provider.of(f"{model}-2"), site.health()["failures"]) == (2, [], 0)
+
+
+def test_what_a_provider_reports_is_charged(site: Site) -> None:
+    more = 'format = ["openai", "anthropic"]\ntier_prices = { priority = { input = 60, output = 120 } }'
+    site.apply("billed", more)
+    refusal = {"content": [], "stop_reason": "refusal", "usage": RESPONSE["usage"]}
+    image = {"image_gen": {"input_tokens": 100, "output_tokens": 50}}
+    for kind, body, amount in [
+        ("responses", {**RESPONSE, "service_tier": "priority"}, 2 * USED),
+        ("responses", {**RESPONSE, "tool_usage": image}, 2 * USED),
+        ("messages", {**refusal, "stop_details": {"type": "refusal", "category": "bio"}}, USED),
+        ("messages", {**refusal, "stop_details": {"type": "refusal", "category": "cyber"}}, Decimal(0)),
+    ]:
+        site.provider.script("billed", Reply(body=body))
+        job: Any = site.client.info(create(kind, site.client, "billed")._request_id)
+        assert Decimal((job.get("cost") or {"amount": 0})["amount"]) == amount, body
+
+
+def test_each_customer_has_a_budget_in_which_the_providers_tools_need_a_reserve(site: Site) -> None:
+    def search(client: str) -> None:
+        labels = {"Quorla-Labels": f"client={client}"}
+        create("responses", site.client, "searcher", tools=[{"type": "web_search"}], extra_headers=labels)
+
+    site.client.set_budget("5/month", label="client=*")
+    site.apply("searcher")
+    with pytest.raises(openai.BadRequestError, match="tool_reserve"):
+        search("ann")
+    site.apply("searcher", "tool_reserve = 2")
+    site.provider.script("searcher", Reply(body={**RESPONSE, "tool_usage": {"web_search": {"num_requests": 9}}}))
+    search("ann")
+    with pytest.raises(openai.RateLimitError, match="5/month for label client=ann"):
+        search("ann")
+    search("bob")
+    [budget] = site.client.budgets(label="client=ann")
+    assert (Decimal(budget["spent"]), len(site.provider.of("searcher"))) == (2 + USED, 2)
+    site.client.remove_budget(label="client=*")
+
+
+def test_a_silent_stream_gets_comments_falls_back_and_replays_its_error(site: Site) -> None:
+    site.apply("quiet", "retries = 0")
+    has_headers = threading.Event()
+    site.provider.script("quiet", Reply("a", gate=has_headers, breaks=True))
+    site.provider.script("quiet-2", Reply("not this", status=400))
+    worker, seen = quorla.Worker(), []
+
+    @worker.function(attempts=2, backoff="1ms")
+    def listen(_: None, job: quorla.Job) -> None:
+        stream = create("chat", job, "quiet", stream=True)
+        has_headers.set()
+        with pytest.raises(openai.APIError) as raised:
+            text_of(stream)
+        seen.append((type(raised.value), raised.value.code))
+        job.step("act", lambda: None)
+        assert job.attempt > 1
+
+    with site.cluster.serve(worker):
+        site.cluster.run(listen)
+    assert (seen, len(site.provider.of("quiet-2"))) == ([(openai.APIError, "on_demand")] * 2, 1)
+
+
 def test_embeddings_fall_back_only_to_the_same_model(site: Site) -> None:
     site.provider.script("near", Reply(status=500))
     site.apply("near", "retries = 0")

@@ -18,7 +18,7 @@ from model_site import KEY, STATUS_ERRORS, Site, create, says, text_of
 from provider import Provider, Reply
 
 import quorla
-from quorla.testing import Cluster, DevCluster, ToolCall
+from quorla.testing import Cluster, DevCluster, ModelError, ToolCall
 
 BOTH = 'format = ["openai", "anthropic"]'
 NEW_FORMATS = ["responses", "messages"]
@@ -157,3 +157,79 @@ def test_the_cluster_in_memory_serves_both_formats() -> None:
     assert claude.messages.count_tokens(model="smart", messages=says("a")).input_tokens > 0
     with pytest.raises(openai.BadRequestError, match="previous_response_id"):
         create("responses", cluster.client, "smart", previous_response_id="r")
+    llm = openai.OpenAI(**cluster.client.openai)
+    assert llm.responses.input_tokens.count(model="smart", input="a").input_tokens > 0
+    assert [item.type for item in llm.responses.compact(model="smart", input="a").output] == ["compaction"]
+
+
+@pytest.mark.parametrize("kind", ["chat", *NEW_FORMATS])
+def test_the_refusal_of_a_budget_is_final_for_the_job(kind: str) -> None:
+    worker = quorla.Worker()
+
+    @worker.function(attempts=3, backoff="1ms")
+    def ask(_: None, job: quorla.Job) -> None:
+        create(kind, job, "smart")
+
+    for code, requests in [("budget_exceeded", 1), ("rate_limit_exceeded", 3)]:
+        cluster = Cluster(worker)
+        model = cluster.model("smart", ModelError(429, "no", code))
+        assert (cluster.run(ask).state, len(model.calls)) == ("failed", requests)
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_an_error_that_ends_a_stream_is_replayed_once_the_function_has_acted_on_it(is_async: bool) -> None:
+    worker = quorla.Worker()
+
+    @worker.function(attempts=2, backoff="1ms")
+    def plain(_: None, job: quorla.Job) -> None:
+        with pytest.raises(anthropic.APIError):
+            text_of(create("messages", job, "smart", stream=True))
+        job.step("apologize", lambda: None)
+        assert job.attempt > 1
+
+    @worker.function(attempts=2, backoff="1ms")
+    async def awaiting(_: None, job: quorla.AsyncJob) -> None:
+        stream = await openai.AsyncOpenAI(**job.openai).responses.create(model="smart", input="?", stream=True)
+        with pytest.raises(openai.APIError):
+            await stream.__anext__()
+        await job.step("apologize", lambda: None)
+        assert job.attempt > 1
+
+    error = ModelError(400, "not this", "bio_policy")
+    error._is_in_stream = True
+    cluster = Cluster(worker)
+    model = cluster.model("smart", error, "fine")
+    function: Any = awaiting if is_async else plain
+    assert (cluster.run(function).state, len(model.calls)) == ("succeeded", 1)
+
+
+def test_responses_are_counted_and_compacted(site: Site) -> None:
+    site.apply("long")
+    usage = {"input_tokens": 100, "output_tokens": 50}
+    compacted = {"output": [{"type": "compaction", "id": "c", "encrypted_content": "x"}], "usage": usage}
+    site.provider.script("long", Reply(body={"input_tokens": 7}), Reply(body=compacted))
+    assert site.llm.responses.input_tokens.count(model="long", input="a").input_tokens == 7
+    assert site.llm.responses.compact(model="long", input="a").output[0].id == "c"
+    assert [one.path for one in site.provider.of("long")] == ["/v1/responses/input_tokens", "/v1/responses/compact"]
+    assert Decimal(site.last_request()["cost"]["amount"]) == Decimal(100 * 30 + 50 * 60) / 10**6
+
+
+def test_a_container_is_only_for_the_job_or_key_that_got_it(site: Site) -> None:
+    model = site.apply_for("messages", "coder", "retries = 0")
+    made = {"content": [], "stop_reason": "end_turn", "container": {"id": "container_1"}}
+    worker = quorla.Worker()
+
+    @worker.function(attempts=1)
+    def code(container: str, job: quorla.Job) -> str:
+        more = {"container": container} if container else {}
+        tools = [{"type": "code_execution_20260521", "name": "code_execution"}]
+        return str(create("messages", job, model, tools=tools, **more).container.id)
+
+    site.provider.script(model, Reply(body=made), Reply(body=made), Reply(status=500))
+    with site.cluster.serve(worker):
+        own = site.cluster.run(code, "", key="ann").result
+        assert site.cluster.run(code, own, key="ann").result == own
+        assert site.provider.requests[-1].body["container"] == "container_1"
+        for container, key in [(own, "bob"), ("container_1", "ann"), (own, "ann")]:
+            assert site.cluster.run(code, container, key=key).state == "failed"
+    assert (len(site.provider.of(model)), site.provider.of(f"{model}-2")) == (3, [])

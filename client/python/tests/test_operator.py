@@ -10,7 +10,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from cluster import PATIENCE, PROGRAM, Cluster
+from cluster import PATIENCE, PROGRAM, Cluster, tries
 
 import quorla
 
@@ -120,3 +120,37 @@ def test_an_item_never_becomes_code_in_the_script_of_an_array(tmp_path: Path) ->
         assert refused.returncode == 2 and "item 2 has a space" in refused.stderr and '"$1"' in refused.stderr
         with quorla.Client(cluster.url, cluster.token) as client, pytest.raises(quorla.Refused, match="item 2 has a"):
             client.submit_array(["sh", "-c", "echo {}"], ["plain", "two words"])
+
+
+def test_a_revocation_stops_the_work_of_a_token_until_it_is_transferred(tmp_path: Path) -> None:
+    with Cluster() as cluster:
+        cluster.quorla("token", "create", "--name", "ops")
+        old = run(cluster, "token create --name carl").stdout.strip()
+        (tmp_path / "key").write_text("open-sesame")
+        cluster.quorla("secret", "set", "key", "--file", str(tmp_path / "key"))
+        (tmp_path / "yearly.toml").write_text('name = "yearly"\ncommand = ["true"]\non = { every = "300d" }\n')
+        run(cluster, f"apply {tmp_path}/yearly.toml", token=old).check_returncode()
+        script = f"cd {tmp_path}; echo $QUORLA_JOB_TOKEN > new; mv new token; exec sleep 600"
+        run(cluster, "job submit --name held -- sh -c", script, token=old).check_returncode()
+        assert any((tmp_path / "token").exists() for _ in tries())
+        of_job = (tmp_path / "token").read_text().strip()
+        run(cluster, "queue pause later").check_returncode()
+        run(cluster, "job submit --name late --queue later --secret KEY=key -- true", token=old).check_returncode()
+
+        # The work stays with the token that is replaced, and is found by its name.
+        run(cluster, "token create --name carl --replace").check_returncode()
+        work = json.loads(run(cluster, "token revoke carl --dry-run -o json").stdout)
+        assert (work["jobs"]["count"], work["triggers"]["names"]) == (2, ["yearly"])
+        assert run(cluster, "job submit -- true", token=of_job).returncode == 0
+
+        assert "definitions of carl will be paused: yearly" in run(cluster, "token revoke carl --yes").stderr
+        assert "this job is revoked" in run(cluster, "job submit -- true", token=of_job).stderr
+        assert "its token carl is revoked" in run(cluster, "definition info yearly -o json").stdout
+        run(cluster, "queue resume later").check_returncode()
+        assert run(cluster, "job wait late").returncode != 0
+        assert "gets no secrets" in run(cluster, "job info late -o json").stdout
+
+        run(cluster, "token revoke carl --transfer-to ops").check_returncode()
+        assert run(cluster, "job submit -- true", token=of_job).returncode == 0
+        assert "revoked" not in run(cluster, "definition info yearly -o json").stdout
+        assert "(held)" in run(cluster, "token revoke ops --dry-run").stderr

@@ -20,7 +20,7 @@ from sources import ROOT
 LAST = Release.all()[-1]
 PAGES = ["docs/tutorial/first-steps.md", "docs/guides/write-a-durable-program.md", "docs/guides/run-a-pipeline.md"]
 """The pages of the last release that `make test` runs. With QUORLA_TESTS_LONG, all of them run."""
-BROKEN_ON_PURPOSE: dict[str, str] = {}
+BROKEN_ON_PURPOSE: dict[str, str] = {"docs/guides/run-untrusted-code.md": "no longer has the node's network"}
 """Pages of the last release that no longer work, each with the words of CHANGELOG.md that give the upgrade step."""
 EFFECTS_OF_STEPS = ["build", "deploy-42-yes", "draft", "publish-yes"]
 EFFECTS_OF_RACE_AND_AGENT = ["charge", "find", "mail", "quote", "ship"]

@@ -118,7 +118,15 @@ impl Client {
     ) -> Result<DefinitionApplied, Error> {
         let ApplyTerms { dry_run, if_version, drop_overlays, idempotency_key } = terms;
         let request_id = self.draw_request_id();
-        let apply = ApplyDefinition { request_id, definition, dry_run, idempotency_key, if_version, drop_overlays };
+        let apply = ApplyDefinition {
+            request_id,
+            definition,
+            dry_run,
+            idempotency_key,
+            if_version,
+            drop_overlays,
+            pins: Vec::new(),
+        };
         ask_for!(self, DefinitionRequest::Apply(Box::new(apply)), None, Applied).map(|applied| *applied)
     }
 
@@ -154,8 +162,22 @@ impl Client {
         change: DefinitionChange,
         idempotency_key: Option<String>,
     ) -> Result<Option<DefinitionSummary>, Error> {
-        let change =
-            ChangeDefinition { request_id: self.draw_request_id(), name: name.to_owned(), change, idempotency_key };
+        self.change_definition_at(name, change, None, idempotency_key).await
+    }
+
+    /// As [`Client::change_definition`], but only if `if_version`, where given, is the current version.
+    ///
+    /// # Errors
+    /// Also [`Error::Refused`] with `definition_changed`.
+    pub async fn change_definition_at(
+        &self,
+        name: &str,
+        change: DefinitionChange,
+        if_version: Option<u32>,
+        idempotency_key: Option<String>,
+    ) -> Result<Option<DefinitionSummary>, Error> {
+        let request_id = self.draw_request_id();
+        let change = ChangeDefinition { request_id, name: name.to_owned(), change, idempotency_key, if_version };
         let changed = ask_for!(self, DefinitionRequest::Change(change), None, Changed)?;
         Ok(changed.map(|summary| *summary))
     }

@@ -123,7 +123,8 @@ impl Client {
     /// Submits an ended job again, as a new job that refers to it.
     ///
     /// # Errors
-    /// [`Error::Refused`] with `job_has_not_ended` or `not_found`.
+    /// [`Error::Refused`] with `job_has_not_ended` or `not_found`; with `invalid_request` if it has not succeeded, and was
+    /// retried already.
     pub async fn retry(&self, of: JobId, idempotency_key: Option<String>) -> Result<Submitted, Error> {
         let job_id = if of.is_array() { self.draw_array_id() } else { self.draw_job_id() };
         let retry = Retry { job_id, of, idempotency_key };

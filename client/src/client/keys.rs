@@ -24,7 +24,7 @@ impl Client {
     /// # Errors
     /// [`Error::Refused`] with `not_found` when no call of it is known.
     pub async fn agent(&self, of: FunctionKey) -> Result<KeyView, Error> {
-        self.ask_for_key(KeyRequest::Info { of, read: self.read }).await
+        self.ask_for_key(KeyRequest::Info { of, read: self.read, before: None }).await
     }
 
     /// What a function remembers for a key; with a number, an earlier version of it.
@@ -49,8 +49,22 @@ impl Client {
         to: Option<u64>,
         idempotency_key: Option<String>,
     ) -> Result<KeyView, Error> {
+        self.change_agent_state_at(of, to, None, idempotency_key).await
+    }
+
+    /// As [`Client::change_agent_state`], but only if `if_version`, where given, is the newest version of the state.
+    ///
+    /// # Errors
+    /// Also [`Error::Refused`] with `invalid_request` if it is not.
+    pub async fn change_agent_state_at(
+        &self,
+        of: FunctionKey,
+        to: Option<u64>,
+        if_version: Option<u64>,
+        idempotency_key: Option<String>,
+    ) -> Result<KeyView, Error> {
         let request_id = self.draw_request_id();
-        self.ask_for_key(KeyRequest::Change(ChangeState { request_id, of, to, idempotency_key })).await
+        self.ask_for_key(KeyRequest::Change(ChangeState { request_id, of, to, idempotency_key, if_version })).await
     }
 
     async fn ask_for_key(&self, request: KeyRequest) -> Result<KeyView, Error> {

@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use quorla_api::{ErrorBody, ErrorCode, JobId, ModelList, ModelReply, ModelRequest, ModelView, Reply, Request};
+use quorla_api::{
+    ErrorBody, ErrorCode, JobId, ModelList, ModelReply, ModelRequest, ModelView, ReadLevel, Reply, Request,
+};
 
 use super::{Client, foreign};
 use crate::{Entry, Profile, error::Error};
@@ -73,7 +75,7 @@ impl Client {
     }
 
     async fn model_list(&self, with_health: bool) -> Result<ModelList, Error> {
-        let request = Request::Model(ModelRequest::List { with_health });
+        let request = Request::Model(ModelRequest::List { with_health, read: ReadLevel::Linearizable });
         match self.ask(&request, None).await? {
             Reply::Model(ModelReply::List(list)) => Ok(list),
             _ => Err(foreign(&request)),

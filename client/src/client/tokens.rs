@@ -2,7 +2,7 @@
 
 use quorla_api::{
     Certificate, CreateToken, CreatedToken, Join, Payload, Pool, Reply, Request, RevokeToken, TokenLimits, TokenRole,
-    TokenView, Trusted,
+    TokenView, TokenWork, Trusted,
 };
 
 use super::{Client, call_for};
@@ -108,12 +108,37 @@ impl Client {
         call_for!(self, Request::Tokens, None, Reply::Tokens)
     }
 
-    /// Revokes a token, and closes its connections at every node.
+    /// Revokes a token, and closes its connections at every node. Its jobs lose their tokens and secrets, and its definitions are paused.
     ///
     /// # Errors
     /// [`Error::Refused`] when there is none of that name, and for the caller's own.
     pub async fn revoke_token(&self, name: &str) -> Result<TokenView, Error> {
-        let revoke = Request::RevokeToken(RevokeToken { name: name.to_owned() });
+        self.revoke_token_with(RevokeToken { name: name.to_owned(), ..RevokeToken::default() }).await
+    }
+
+    /// Revokes a token, and hands its jobs and definitions to the token `to`. It may have expired or been revoked before.
+    ///
+    /// # Errors
+    /// As [`Self::revoke_token`], and when `to` can't take them.
+    pub async fn transfer_token(&self, name: &str, to: &str) -> Result<TokenView, Error> {
+        let transfer_to = Some(to.to_owned());
+        self.revoke_token_with(RevokeToken { name: name.to_owned(), transfer_to, ..RevokeToken::default() }).await
+    }
+
+    /// What [`Self::revoke_token`] would stop, or what [`Self::transfer_token`] would hand to `to`.
+    ///
+    /// # Errors
+    /// As these.
+    pub async fn token_work(&self, name: &str, to: Option<&str>) -> Result<TokenWork, Error> {
+        let transfer_to = to.map(str::to_owned);
+        let asked =
+            Request::RevokeToken(RevokeToken { name: name.to_owned(), keeps_work: false, transfer_to, dry_run: true });
+        let work: Result<Box<TokenWork>, Error> = call_for!(self, asked, None, Reply::TokenWork);
+        work.map(|work| *work)
+    }
+
+    async fn revoke_token_with(&self, asked: RevokeToken) -> Result<TokenView, Error> {
+        let revoke = Request::RevokeToken(asked);
         let revoked: Result<Box<TokenView>, Error> = call_for!(self, revoke, None, Reply::TokenRevoked);
         revoked.map(|token| *token)
     }

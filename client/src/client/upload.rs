@@ -46,7 +46,7 @@ impl Client {
     /// Uploads a directory, or a single file as a directory with only that file. When this returns, the set is on the disks
     /// of a majority.
     ///
-    /// It skips `.git`, `.env*`, `.DS_Store` and what `.gitignore` or `.quorlaignore` names, and logs that. For other rules, a report or
+    /// It skips `.git`, `.env*`, credentials, and what git or `.quorlaignore` excludes, and logs that. For other rules, a report or
     /// progress, use [`Transfer::scan`] and [`Client::upload_scan`].
     ///
     /// # Errors

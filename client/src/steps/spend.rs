@@ -45,10 +45,10 @@ impl<I> Job<I> {
     /// ```
     ///
     /// # Errors
-    /// A failure of the type `BudgetExceeded` if a budget has no room.
+    /// A failure of the type `BudgetExceeded` if a budget has no room. It is not retried.
     pub async fn spend(&self, expense: impl Into<Expense>) -> Result<(), Failure> {
         Steps::of(self.client().clone(), self).spend(expense).await.map_err(|error| match error.code() {
-            "budget_exceeded" => Failure::from(error).with_type("BudgetExceeded"),
+            "budget_exceeded" => Failure::from(error).with_type("BudgetExceeded").without_retry(),
             _ => error.into(),
         })
     }

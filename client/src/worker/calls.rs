@@ -310,6 +310,7 @@ mod tests {
             version: None,
             value_limits: None,
             context: BTreeMap::new(),
+            is_trial: false,
         };
         WorkOrder::Run(Box::new(call))
     }

@@ -212,8 +212,8 @@ export class Administration extends FileMethods {
     return this.ask("GET", path, undefined, { signal });
   }
 
-  /** The budgets of the team, with what is spent of them. */
-  budgets(options: Abortable = {}): AsyncGenerator<api.BudgetView> {
+  /** The budgets of the team, with what is spent of them. With a label such as "customer=acme", only those that limit it. */
+  budgets(options: Abortable & { label?: string } = {}): AsyncGenerator<api.BudgetView> {
     return this.pages("/v1/budgets", "budgets", "from", options);
   }
 

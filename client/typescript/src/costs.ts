@@ -7,7 +7,7 @@ export type Amount = string | number;
 
 /** Whose budget it is: one of these, or with none of them, the whole team's. */
 export interface BudgetScope {
-  /** Such as "customer=acme". */
+  /** Such as "customer=acme". "customer=*" stands for each customer, separately. */
   label?: string;
   queue?: string;
   /** The name of a token, or its person. */

@@ -35,6 +35,7 @@ interface Reported {
   id: string;
   function: string;
   attempt: number;
+  isTrial: boolean;
   context: Readonly<Record<string, string>>;
   signal: AbortSignal;
 }
@@ -69,7 +70,7 @@ export function reportErrors(_value: unknown, job: Reported, next: Next): Promis
     scope.setContext("quorla", { job: job.id, attempt: job.attempt });
     return next().catch((error) => {
       const asksForRetry = error instanceof Failure && error.retryAfterMs !== undefined;
-      if (!(asksForRetry || job.signal.aborted))
+      if (!(asksForRetry || job.signal.aborted || job.isTrial))
         scopes.getCurrentScope().captureException(error, { mechanism: { type: "quorla", handled: false } });
     });
   });

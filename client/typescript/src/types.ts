@@ -359,6 +359,8 @@ export type Call = {
   has_steps?: boolean;
   /** Its input. The libraries write it as JSON. */
   input: Payload;
+  /** Whether it is a run of a trial. */
+  is_trial?: boolean;
   /** The job. */
   job: JobId;
   /** Its key, if it has one. */
@@ -1250,6 +1252,8 @@ export type FunctionDescription = {
   result_schema?: unknown;
   /** A hash of its source and of all code that it can call; at most 128 bytes. */
   source?: string | null;
+  /** Whether its past calls may run again in trials. */
+  trials?: boolean;
   /** Its version. The schemas of a version can't change. */
   version?: string | null;
 };
@@ -1912,6 +1916,8 @@ export type JobView = {
   replaced_by?: JobId | null;
   /** The function's result, once it has succeeded. The libraries write it as JSON. */
   result?: Payload | null;
+  /** Its newest retry, if it has ended without success, and was retried. */
+  retried_by?: JobId | null;
   /** The ended job that this one repeats. */
   retry_of?: JobId | null;
   /** If it is a run of a definition with steps: all of them, in order. */
@@ -2247,7 +2253,7 @@ export type Needs = {
 };
 
 /** The network that a program can use. */
-export type Network = "host" | "none" | "cluster" | Array<AllowedHost>;
+export type Network = "host" | "none" | "cluster" | "public" | Array<AllowedHost>;
 
 /** The traffic of an attempt with a list of hosts. Requests to the cluster don't count. */
 export type NetworkUse = {

@@ -319,6 +319,20 @@ test("a stream fails if its second request is refused", async () => {
   }
 });
 
+test("the refusal of a budget is final for the SDK and for the job", async () => {
+  for (const model of [openai("smart"), openai.chat("smart"), anthropic("smart")])
+    for (const ask of [generateText, streamText]) {
+      const worker = new Worker();
+      const offered = worker.function("poor", { attempts: 3, backoff: "1ms" }, async (_: null, job) => {
+        return (await ask(durable({ model, prompt, onError: () => {} }, job))).text;
+      });
+      const memory = new Cluster(worker);
+      const fake = memory.model("smart", new ModelError(429, "the budget is used up", "budget_exceeded"));
+      await assert.rejects((await memory.run(offered, null)).result(), /the budget is used up/);
+      assert.equal(fake.calls.length, 1);
+    }
+});
+
 test("a stream that breaks is no result, and the next attempt gets a whole one", async (t) => {
   const worker = new Worker();
   const offered = worker.function("broken", { attempts: 2, backoff: "1ms" }, async (_: null, job) => {

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use quorla_api::Definition;
+use quorla_api::{Definition, DefinitionApplied, SetPin};
 use serde_json::{Value, json};
 
+use crate::read::STEP_KEYS;
 use crate::tree::{Kind, Node};
 use crate::write::{DefinitionKeys, Pairs, inline, key};
 
@@ -30,6 +31,48 @@ pub fn changes(previous: Option<&Definition>, next: &Definition) -> Vec<Change> 
     }
     changes.extend(old.into_iter().map(|(key, from)| Change { key, from: Some(from), to: None }));
     changes
+}
+
+/// R225: all that applying `next` changes: its keys, and the content of the images and file sets that keep their names.
+#[must_use]
+pub fn applied_changes(applied: &DefinitionApplied, next: &Definition) -> Vec<Change> {
+    if !applied.changed {
+        return Vec::new();
+    }
+    let mut all = changes(applied.previous.as_ref(), next);
+    for SetPin { set, digest } in &applied.pins {
+        if let Some(before) = SetPin::find(&applied.previous_pins, set).filter(|before| before != digest) {
+            let [from, to] = [before, *digest].map(|digest| Some(Node::from(Value::from(digest.to_string()))));
+            all.push(Change { key: format!("content of {set}"), from, to });
+        }
+    }
+    all
+}
+
+/// Each new step, with the keys that it lacks although all former steps of its kind have them. A stored definition does
+/// not say which values were defaults, and if each step has another value, none can be found.
+#[must_use]
+pub fn keys_that_new_steps_lack(previous: &Definition, next: &Definition) -> Vec<(String, Vec<String>)> {
+    let keys_of = |(name, pairs): (String, Pairs)| {
+        let mut flat = Pairs::new();
+        let is_default = |key: &str| !STEP_KEYS.contains(&key) && !["command", "function", "input"].contains(&key);
+        flatten("", pairs.into_iter().filter(|(key, _)| is_default(key)).collect(), &mut flat);
+        (name, flat.into_iter().map(|(key, _)| key).collect::<Vec<String>>())
+    };
+    let keys: BTreeMap<String, Vec<String>> = DefinitionKeys::of(next).steps.into_iter().map(keys_of).collect();
+    let was_there = |name: &str| previous.steps.iter().any(|step| step.name == name);
+    let mut lacking = Vec::new();
+    for new in next.steps.iter().filter(|step| !was_there(&step.name)) {
+        let is_call = new.job.function.is_some();
+        let peers = next.steps.iter().filter(|step| was_there(&step.name) && step.job.function.is_some() == is_call);
+        let peers: Vec<&Vec<String>> = peers.map(|step| &keys[&step.name]).collect();
+        let mut lacked: Vec<String> = peers.first().map_or_default(|first| first.to_vec());
+        lacked.retain(|key| peers.iter().all(|peer| peer.contains(key)) && !keys[&new.name].contains(key));
+        if !lacked.is_empty() {
+            lacking.push((new.name.clone(), lacked));
+        }
+    }
+    lacking
 }
 
 impl Change {

@@ -35,7 +35,7 @@ mod trigger;
 pub mod value;
 mod write;
 
-pub use changes::{Change, changes};
+pub use changes::{Change, applied_changes, changes, keys_that_new_steps_lack};
 pub use draft::{After, Draft, Setting, links};
 pub use mistake::{KeyLocation, Mistake};
 pub use overlay::DefinitionFile;

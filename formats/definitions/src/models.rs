@@ -1,6 +1,7 @@
 //! Reads and writes the definition with `models`. docs/reference/models.md describes its keys.
 
 use std::collections::BTreeMap;
+use std::str::FromStr;
 
 use quorla_api::amount::exact_span;
 use quorla_api::{Definition, ModelProvider, Models, ModelsFault, ModelsPlace, Money, Price};
@@ -16,23 +17,36 @@ use crate::write::{Pairs, inline, key};
 /// The keys at the top of the file, beside [`SHARED_KEYS`].
 pub(crate) const TOP_KEYS: [&str; 5] = ["name", "models", "teams", "private", APPLIED_OVERLAYS];
 /// The keys of a provider, beside [`SHARED_KEYS`].
-pub(crate) const PROVIDER_KEYS: [&str; 5] = ["url", "model", "format", "secret", "price"];
+pub(crate) const PROVIDER_KEYS: [&str; 7] = ["url", "model", "format", "secret", "price", "price_above", "tier_prices"];
 /// Keys of a provider that can also be at the top, as defaults.
-pub(crate) const SHARED_KEYS: [&str; 8] = [
+pub(crate) const SHARED_KEYS: [&str; 9] = [
     "timeout",
     "idle_timeout",
     "retries",
     "max_tokens",
     "limit_field",
     "reasoning_reserve",
+    "tool_reserve",
     "same_embeddings",
     "breaker",
 ];
 /// The keys of `breaker`.
 pub(crate) const BREAKER_KEYS: [&str; 2] = ["failures", "pause"];
 /// The keys of `price`.
-pub(crate) const PRICE_KEYS: [&str; 7] =
-    ["input", "output", "cached_input", "cache_write", "long_cache_write", "audio_input", "audio_output"];
+pub(crate) const PRICE_KEYS: [&str; 10] = [
+    "input",
+    "output",
+    "cached_input",
+    "cache_write",
+    "long_cache_write",
+    "audio_input",
+    "audio_output",
+    "image_input",
+    "image_output",
+    "web_search",
+];
+/// The keys of each price in `price_above` and `tier_prices`.
+pub(crate) const OTHER_PRICE_KEYS: [&str; 2] = ["input", "output"];
 
 /// Reads and checks a file that has the key `models`.
 pub(crate) fn read(top: &Entry<'_>, names: &Entry<'_>) -> Result<Definition, Mistake> {
@@ -135,12 +149,17 @@ fn provider(table: &Entry<'_>, defaults: &ModelProvider) -> Result<ModelProvider
         url: table.require("url", "the provider's base URL, such as https://api.openai.com/v1")?.text()?,
         model: table.require("model", "the provider's own name for the model")?.text()?,
         secret: table.find("secret").map(|secret| secret.text()).transpose()?,
-        price: prices.as_ref().map(price).transpose()?,
+        price: prices.as_ref().map(|prices| price(prices, &PRICE_KEYS)).transpose()?,
         cached_input_price: special("cached_input")?,
         cache_write_price: special("cache_write")?,
         long_cache_write_price: special("long_cache_write")?,
         audio_input_price: special("audio_input")?,
         audio_output_price: special("audio_output")?,
+        image_input_price: special("image_input")?,
+        image_output_price: special("image_output")?,
+        web_search_price: special("web_search")?,
+        price_above: table.find("price_above").map(|steps| other_prices(&steps)).transpose()?,
+        tier_prices: table.find("tier_prices").map(|tiers| other_prices(&tiers)).transpose()?.unwrap_or_default(),
         format: formats.iter().map(Entry::read).collect::<Result<_, _>>()?,
         ..with_settings(defaults.clone(), table)?
     })
@@ -155,6 +174,7 @@ fn with_settings(mut provider: ModelProvider, table: &Entry<'_>) -> Result<Model
             "max_tokens" => provider.max_tokens = entry.read()?,
             "limit_field" => provider.limit_field = Some(entry.read()?),
             "reasoning_reserve" => provider.reasoning_reserve = Some(entry.read()?),
+            "tool_reserve" => provider.tool_reserve = Some(money(&entry)?),
             "same_embeddings" => provider.same_embeddings = entry.read()?,
             "breaker" => {
                 entry.check_keys(&BREAKER_KEYS)?;
@@ -171,11 +191,20 @@ fn with_settings(mut provider: ModelProvider, table: &Entry<'_>) -> Result<Model
     Ok(provider)
 }
 
-fn price(table: &Entry<'_>) -> Result<Price, Mistake> {
+/// Prices by a number of tokens, or by the name of a tier.
+fn other_prices<K: FromStr + Ord>(table: &Entry<'_>) -> Result<BTreeMap<K, Price>, Mistake> {
+    let read = |entry: &Entry<'_>| -> Result<(K, Price), Mistake> {
+        let wrong = |_| entry.place.wrong("write a number of tokens, as in { 200000 = { input = 5, output = 20 } }");
+        Ok((entry.name.parse::<K>().map_err(wrong)?, price(entry, &OTHER_PRICE_KEYS)?))
+    };
+    table.entries()?.iter().map(read).collect()
+}
+
+fn price(table: &Entry<'_>, keys: &[&str]) -> Result<Price, Mistake> {
     if !table.is_table() {
         return Err(table.expected("the prices of a million tokens, such as { input = 2.5, output = 10 }"));
     }
-    table.check_keys(&PRICE_KEYS)?;
+    table.check_keys(keys)?;
     Ok(Price {
         input: money(&table.require("input", "the price of a million tokens of the prompt")?)?,
         output: table.find("output").map(|entry| money(&entry)).transpose()?.unwrap_or_default(),
@@ -213,7 +242,7 @@ fn provider_keys(provider: &ModelProvider) -> Pairs {
     present(changed.map(|(own, _)| own))
 }
 
-fn all_keys(provider: &ModelProvider) -> [(&'static str, Node); 13] {
+fn all_keys(provider: &ModelProvider) -> [(&'static str, Node); 16] {
     let breaker = json!({"failures": provider.breaker_failures, "pause": exact_span(provider.breaker_pause_ms)});
     [
         ("url", json!(provider.url).into()),
@@ -221,6 +250,9 @@ fn all_keys(provider: &ModelProvider) -> [(&'static str, Node); 13] {
         ("format", if let [one] = provider.format[..] { json!(one) } else { json!(provider.format) }.into()),
         ("secret", json!(provider.secret).into()),
         ("price", provider.price.map_or(Kind::Null, |price| price_keys(price, provider)).into()),
+        ("price_above", provider.price_above.as_ref().map_or(Kind::Null, other_price_keys).into()),
+        ("tier_prices", other_price_keys(&provider.tier_prices).into()),
+        ("tool_reserve", provider.tool_reserve.map_or(Kind::Null, number).into()),
         ("timeout", json!(exact_span(provider.timeout_ms)).into()),
         ("idle_timeout", json!(exact_span(provider.idle_timeout_ms)).into()),
         ("retries", json!(provider.retries).into()),
@@ -232,11 +264,17 @@ fn all_keys(provider: &ModelProvider) -> [(&'static str, Node); 13] {
     ]
 }
 
+fn number(money: Money) -> Kind {
+    let written = money.to_string();
+    Kind::Literal { value: serde_json::from_str(&written).unwrap_or(Value::Null), written }
+}
+
+fn other_price_keys<K: ToString>(prices: &BTreeMap<K, Price>) -> Kind {
+    let plain = ModelProvider::default();
+    Kind::Table(prices.iter().map(|(key, price)| (key.to_string(), price_keys(*price, &plain).into())).collect())
+}
+
 fn price_keys(price: Price, provider: &ModelProvider) -> Kind {
-    let number = |money: Money| {
-        let written = money.to_string();
-        Kind::Literal { value: serde_json::from_str(&written).unwrap_or(Value::Null), written }
-    };
     let prices = [
         Some(price.input),
         Some(price.output),
@@ -245,6 +283,9 @@ fn price_keys(price: Price, provider: &ModelProvider) -> Kind {
         provider.long_cache_write_price,
         provider.audio_input_price,
         provider.audio_output_price,
+        provider.image_input_price,
+        provider.image_output_price,
+        provider.web_search_price,
     ];
     Kind::Table(present(PRICE_KEYS.into_iter().zip(prices.map(|price| Node::from(price.map_or(Kind::Null, number))))))
 }
@@ -288,6 +329,15 @@ format = ["chat", "anthropic"]
 price = { input = 1e-3, cache_write = 2, long_cache_write = 3, audio_input = 4, audio_output = 5 }
 reasoning_reserve = 9000
 same_embeddings = true
+price_above = {}
+
+[[models.tooled]]
+url = "http://gpu-2"
+model = "tooled"
+price = { input = 1, output = 2, image_input = 8, image_output = 30, web_search = 10 }
+price_above = { 200000 = { input = 2, output = 3 } }
+tier_prices = { priority = { input = 2, output = 4 } }
+tool_reserve = 0.5
 "#;
 
     fn read(text: &str) -> Result<Definition, String> {
@@ -337,6 +387,8 @@ same_embeddings = true
                 r#"line 22: models.gpt-4.1: a name with a dot needs quotes: write [[models."gpt-4.1"]]"#,
             ),
             (r#""anthropic"]"#, r#""antropic"]"#, "`anthropic`"),
+            ("200000 =", "200k =", "write a number of tokens"),
+            ("input = 2, output = 4", "input = 2", "models.tooled.tier_prices: one of these prices lacks `output`"),
             ("output = 60", "ouput = 60", "did you mean `output`?"),
         ] {
             let mistake = read(&FULL.replacen(right, wrong, 1)).unwrap_err();

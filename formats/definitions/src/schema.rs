@@ -207,6 +207,10 @@ fn provider_key(key: &str) -> Value {
     match key {
         "format" => described(&field(key), one_or_list(field(key)["items"].clone())),
         "price" => described(&field(key), table(keys(models::PRICE_KEYS, price_key))),
+        "price_above" | "tier_prices" => {
+            described(&field(key), named(table(keys(models::OTHER_PRICE_KEYS, price_key))))
+        }
+        "tool_reserve" => described(&field(key), json!({"type": ["number", "string"], "minimum": 0})),
         "breaker" => {
             let breaker = table(keys(models::BREAKER_KEYS, |member| field(&format!("{key}_{member}"))));
             about("When the provider gets no requests for a while.", breaker)

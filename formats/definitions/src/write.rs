@@ -202,7 +202,9 @@ fn step_keys(step: &DefinitionStep, run: &JobRequest) -> Pairs {
 fn job_keys(job: &JobRequest, defaults: &JobRequest) -> Pairs {
     let defaults = flat_fields(defaults);
     let mut fields = flat_fields(job);
-    fields.retain(|field, value| defaults.get(field) != Some(value));
+    // `host` is not the default of a sandbox.
+    let is_named = |field: &str| field == "network" && job.names_host_network;
+    fields.retain(|field, value| defaults.get(field) != Some(value) || is_named(field));
     // A step names the usual queue or priority if its run has another. Read back, that alone would make it explicit.
     let usual = flat_fields(&defaults_of(job));
     if job.function.is_some() && fields.iter().any(|(field, value)| usual.get(field) == Some(value)) {

@@ -10,6 +10,7 @@
 mod archive;
 mod batch;
 mod compare;
+mod credentials;
 mod encoding;
 mod entry;
 mod error;

@@ -36,6 +36,16 @@ impl<'a> FileToHash<'a> {
         buffer: &mut Vec<u8>,
         progress: &mut dyn FnMut(u64) -> bool,
     ) -> Result<Content, Error> {
+        self.content_shown_to(buffer, progress, &mut |_| {})
+    }
+
+    /// The same, and calls `look` with each piece that it reads.
+    pub(crate) fn content_shown_to(
+        &self,
+        buffer: &mut Vec<u8>,
+        progress: &mut dyn FnMut(u64) -> bool,
+        look: &mut dyn FnMut(&[u8]),
+    ) -> Result<Content, Error> {
         let bytes = self.metadata.len();
         if bytes > SET_BYTES_MAX {
             return Err(Error::TooManyBytes);
@@ -50,6 +60,7 @@ impl<'a> FileToHash<'a> {
                     *buffer = vec![0; length.next_power_of_two()];
                 }
                 self.read_at(&mut buffer[..length], offset)?;
+                look(&buffer[..length]);
                 hashes.push(hash_or_hole(&buffer[..length]));
             }
             if !progress(length as u64) {

@@ -1,8 +1,8 @@
 //! What a scan of a project skips, and the report of it.
 //!
-//! `.quorlaignore` decides first, so `!name` in it sends what would be skipped. Then `.git`, `.env*` and `.DS_Store` are skipped, and
-//! then what git ignores: by `.gitignore`, and by `.git/info/exclude`. Among files of one name, the deepest decides. Git's
-//! rules end at a repository inside of the project. A user's global rules of git are not used.
+//! `.quorlaignore` decides first, so `!name` in it sends what would be skipped. Then `.git`, `.env*`, `.DS_Store` and credentials
+//! are skipped (R212), and then what git ignores: by `.gitignore`, by `.git/info/exclude`, and by the user's global rules. Among files of
+//! one name, the deepest decides. Git's rules begin again at a repository inside of the project.
 //!
 //! A line that can't do what it seems to is never silent: in `.quorlaignore` it is refused, and in git's files it has a warning.
 
@@ -12,11 +12,13 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use gix_glob::Pattern;
 use quorla_api::text::{decode_lossy, is_blank};
 use rustix::fs::{Mode, OFlags};
 
+use crate::credentials;
 use crate::error::Error;
 use crate::path::{SetPath, shown};
 use crate::pattern::{fits, malformed, mistake, parse, parse_own};
@@ -30,7 +32,7 @@ const NAMED_MAX: usize = 5;
 /// What a scan has skipped, by reason. A skipped directory counts as one path.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Skipped {
-    groups: [Group; 4],
+    groups: [Group; 6],
     warnings: Vec<String>,
 }
 
@@ -43,8 +45,10 @@ struct Group {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reason {
     Default,
+    Credentials,
     Gitignore,
     Exclude,
+    Global,
     Quorlaignore,
 }
 
@@ -53,6 +57,8 @@ pub(crate) struct Rules {
     /// The scanned directory, without links.
     root: PathBuf,
     files: Vec<RuleFile>,
+    /// The user's global rules of git.
+    global: Vec<Pattern>,
     warnings: Vec<String>,
 }
 
@@ -94,7 +100,14 @@ impl Skipped {
 impl fmt::Display for Skipped {
     /// For example `.env, .git (by default); target (.gitignore)`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let reasons = [Reason::Default, Reason::Gitignore, Reason::Exclude, Reason::Quorlaignore];
+        let reasons = [
+            Reason::Default,
+            Reason::Credentials,
+            Reason::Gitignore,
+            Reason::Exclude,
+            Reason::Global,
+            Reason::Quorlaignore,
+        ];
         let mut separator = "";
         for (group, reason) in self.groups.iter().zip(reasons).filter(|(group, _)| group.count > 0) {
             let named: Vec<String> = group.named.iter().map(SetPath::to_string).collect();
@@ -113,26 +126,32 @@ impl Reason {
     const fn name(self) -> &'static str {
         match self {
             Self::Default => "by default",
+            Self::Credentials => "credentials",
             Self::Gitignore => ".gitignore",
             Self::Exclude => ".git/info/exclude",
+            Self::Global => "git's global rules",
             Self::Quorlaignore => ".quorlaignore",
         }
     }
 }
 
 impl Rules {
-    /// The rules of the directories above `root`, if it is inside of a git repository.
+    /// Git's global rules, and those of the directories above `root` if it is inside of a git repository.
     pub(crate) fn above(root: &Path) -> Result<Self, Error> {
         let root = root.canonicalize().map_err(|cause| invalid(root, &cause))?;
-        let mut rules = Self { root: root.clone(), files: Vec::new(), warnings: Vec::new() };
+        let mut rules = Self { root: root.clone(), files: Vec::new(), global: Vec::new(), warnings: Vec::new() };
         let ancestors: Vec<&Path> = root.ancestors().collect();
-        if let Some(top) = ancestors.iter().position(|directory| directory.join(".git").symlink_metadata().is_ok()) {
-            for pair in ancestors[..=top].windows(2).rev() {
-                rules.read(pair[1])?;
-                // A user who names a directory that git ignores, such as `dist`, wants all of it.
-                if rules.git_skips(pair[0], true).is_some() {
-                    rules.files.retain(|file| file.reason == Reason::Quorlaignore);
-                }
+        let top = ancestors.iter().position(|directory| directory.join(".git").symlink_metadata().is_ok()).unwrap_or(0);
+        if let Some(path) = global_rules(ancestors[top]).filter(|path| path.is_file()) {
+            let saved = read_bounded(&path).map_err(|cause| invalid(&path, &cause))?;
+            rules.global = rules.git_patterns(&path, &saved);
+        }
+        rules.begin_repository(ancestors[top]);
+        for pair in ancestors[..=top].windows(2).rev() {
+            rules.read(pair[1])?;
+            // A user who names a directory that git ignores, such as `dist`, wants all of it.
+            if rules.git_skips(pair[0], true).is_some() {
+                rules.files.retain(|file| file.reason == Reason::Quorlaignore);
             }
         }
         Ok(rules)
@@ -161,19 +180,31 @@ impl Rules {
             None if matches!(path.name(), b".git" | b".DS_Store") || path.name().starts_with(b".env") => {
                 Some(Reason::Default)
             }
+            // The path is relative, so a user who names `.aws` gets its files.
+            None if credentials::is_known(path.as_path()) || (path.name() == b".npmrc" && has_npm_login(&absolute)) => {
+                Some(Reason::Credentials)
+            }
             None => self.git_skips(&absolute, is_directory),
         }
     }
 
-    /// The first file of each repository is its `info/exclude`, even if that is missing.
+    /// The global rules are the first file of each repository, even if there are none.
+    fn begin_repository(&mut self, directory: &Path) {
+        let patterns = self.global.clone();
+        self.files.push(RuleFile { reason: Reason::Global, directory: directory.to_owned(), patterns });
+    }
+
     fn git_skips(&self, absolute: &Path, is_directory: bool) -> Option<Reason> {
-        let top = self.files.iter().rposition(|file| file.reason == Reason::Exclude).unwrap_or(0);
+        let top = self.files.iter().rposition(|file| file.reason == Reason::Global).unwrap_or(0);
         let mut files = self.files[top..].iter().rev().filter(|file| file.reason != Reason::Quorlaignore);
         files.find_map(|file| Some(file.verdict(absolute, is_directory)?.then_some(file.reason))).flatten()
     }
 
     fn read(&mut self, directory: &Path) -> Result<(), Error> {
         let exclude = repository(directory).map(|git| (Reason::Exclude, git.join("info/exclude")));
+        if exclude.is_some() {
+            self.begin_repository(directory);
+        }
         let named = [Reason::Gitignore, Reason::Quorlaignore].map(|reason| (reason, directory.join(reason.name())));
         for (reason, path) in exclude.into_iter().chain(named) {
             let is_own = reason == Reason::Quorlaignore;
@@ -186,7 +217,7 @@ impl Rules {
                 true => own_patterns(&saved).map_err(|why| invalid(&path, &why))?,
                 false => self.git_patterns(&path, &saved),
             };
-            if !patterns.is_empty() || reason == Reason::Exclude {
+            if !patterns.is_empty() {
                 self.files.push(RuleFile { reason, directory: directory.to_owned(), patterns });
             }
         }
@@ -247,6 +278,21 @@ fn own_patterns(saved: &[u8]) -> Result<Vec<Pattern>, String> {
         patterns.extend(parsed.map_err(refused)?);
     }
     Ok(patterns)
+}
+
+fn has_npm_login(npmrc: &Path) -> bool {
+    read_bounded(npmrc).is_ok_and(|text| credentials::has_npm_login(&String::from_utf8_lossy(&text)))
+}
+
+/// The file with the user's global rules. Git itself is asked, because its configuration has several files, with conditions.
+fn global_rules(directory: &Path) -> Option<PathBuf> {
+    let asked = Command::new("git").args(["config", "--path", "core.excludesFile"]).current_dir(directory).output();
+    if let Some(answer) = asked.ok().filter(|answer| answer.status.success()) {
+        return Some(directory.join(OsStr::from_bytes(answer.stdout.trim_ascii_end())));
+    }
+    let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let config = variable("XDG_CONFIG_HOME").or_else(|| variable("HOME").map(|home| home.join(".config")))?;
+    Some(config.join("git/ignore"))
 }
 
 /// Where git keeps `info/` for the repository that begins at this directory. A submodule or a linked work tree has a file

@@ -25,7 +25,7 @@ use crate::walk::Walk;
 pub struct ScanOptions {
     /// Only these files and directories. If there are none, everything.
     pub paths: Vec<SetPath>,
-    /// Whether to skip `.git`, `.env*`, `.DS_Store` and what `.gitignore` or `.quorlaignore` names. Use it only for directories of the
+    /// Whether to skip `.git`, `.env*`, credentials, and what git or `.quorlaignore` excludes. Use it only for directories of the
     /// process's own user: these files are also read above the directory, and through links.
     pub ignore: bool,
     /// Which links are allowed.

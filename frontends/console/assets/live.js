@@ -5,11 +5,19 @@
 
 const PAUSE_MS = 1000;
 const ANSWER_MS_MAX = 15000;
+// As in style.css.
+const SETTLE_MS = 700;
 const OUTPUT_CHARS_MAX = 1000000;
 
 const byId = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((wake) => setTimeout(wake, ms));
 let clockOffset = 0;
+
+// The address with the team of this page.
+export function inTeam(address) {
+  const team = new URLSearchParams(location.search).get("team");
+  return team ? `${address}${address.includes("?") ? "&" : "?"}team=${encodeURIComponent(team)}` : address;
+}
 
 // Makes the children of `shown` equal to those of `fresh`. Elements with the same id are the same element.
 export function update(shown, fresh) {
@@ -46,6 +54,8 @@ function updateNode(shown, fresh) {
   }
   // Another script draws it.
   if (shown.hasAttribute("data-scripted")) return;
+  // A form in which a person has typed keeps the version that they saw then.
+  if (shown.hasAttribute("data-typed")) return;
   // A form keeps its idempotency key, so that a second click repeats the first.
   if (shown.name === "once" && fresh.name === "once") return;
   for (const name of shown.getAttributeNames()) {
@@ -99,13 +109,30 @@ function shownOutput(selector) {
   return place ? `&shown=${encodeURIComponent(place)}` : "";
 }
 
+// For each button that changes something: where it is, and the version that it applies to.
+function buttons() {
+  const all = [...document.querySelectorAll('form[action^="/console/do"] button')];
+  const place = ({ x, y }) => `${Math.round(x)} ${Math.round(y)}`;
+  return new Map(all.map((button) => [button, { at: place(button.getBoundingClientRect()), seen: button.form.elements.seen?.value }]));
+}
+
+// A click that comes so soon was meant for what was there before.
+const settle = (button) => button.animate({ pointerEvents: ["none", "none"] }, SETTLE_MS);
+
 async function refresh() {
   const answer = await get(location.pathname + location.search + shownOutput("[data-shown]"));
   const html = await answer.text();
   if (answer.redirected) return;
   const fresh = new DOMParser().parseFromString(html, "text/html");
   document.title = fresh.title;
+  if (byId("done")) fresh.getElementById("header")?.after(byId("done").cloneNode(true));
+  const before = buttons();
   update(document.body, fresh.body);
+  const after = buttons();
+  const areOthers = before.size !== after.size || [...after.keys()].some((button) => !before.has(button));
+  for (const [button, { at, seen }] of after) {
+    if (before.get(button)?.seen !== seen || (areOthers && before.get(button)?.at !== at)) settle(button);
+  }
   clockOffset = byId("footer").dataset.now - Date.now();
 }
 
@@ -130,13 +157,13 @@ async function stayLive() {
   clockOffset = byId("footer").dataset.now - Date.now();
   setInterval(countDurations, 1000);
   let others = [];
-  get("/console/others").then((answer) => answer.json()).then((list) => (others = list), () => {});
+  get(inTeam("/console/others")).then((answer) => answer.json()).then((list) => (others = list), () => {});
   let isOutdated = zone !== byId("footer").dataset.zone;
   while (byId("footer").dataset.nextEvent) {
     // A browser has few connections to a host, so hidden tabs hold none.
     if (!document.hidden) {
       try {
-        if (!isOutdated) await get(`/console/changes?from=${byId("footer").dataset.nextEvent}${shownOutput("[data-grows]")}`);
+        if (!isOutdated) await get(inTeam(`/console/changes?from=${byId("footer").dataset.nextEvent}${shownOutput("[data-grows]")}`));
         await refresh();
         isOutdated = false;
       } catch {
@@ -173,4 +200,8 @@ document.addEventListener("change", ({ target }) => {
   if (target.id !== "whole-page") return;
   for (const box of document.querySelectorAll("[form=bulk]")) box.checked = target.checked;
 });
+document.addEventListener("input", ({ target }) => {
+  if (target.form?.elements.seen) target.form.dataset.typed = "";
+});
+document.addEventListener("submit", () => [...buttons().keys()].forEach(settle));
 if (byId("footer")) stayLive();

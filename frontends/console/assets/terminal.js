@@ -2,6 +2,8 @@
 //
 // Text of the session only ever becomes `textContent`.
 
+import { inTeam } from "/console/live.js";
+
 const RETRY_MS = 1000;
 const ANSWER_MS_MAX = 15000;
 const HISTORY_LINES_MAX = 2000;
@@ -82,7 +84,7 @@ function tellOfKeyboard() {
 // Returns the node's answer, or null if the request should be repeated.
 async function ask(address, options) {
   try {
-    const answer = await fetch(address, { ...options, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
+    const answer = await fetch(inTeam(address), { ...options, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
     if (answer.redirected || answer.status === 403) return { error: { message: "Your login has ended. Load the page again" } };
     const told = await answer.json();
     if (!PASSING.includes(told.error?.code)) return told;

@@ -1,10 +1,10 @@
 //! Charts, as SVG. Sizes are attributes and colours are classes, because no style may be inline.
 
 use maud::{Markup, html};
-use quorla_client::{Activity, Minute, Money, TrafficMinute};
+use quorla_client::{Activity, Minute, Money, TrafficGap, TrafficMinute};
 
 use crate::{
-    parts::{count, number},
+    parts::{count, number, text},
     time::Clock,
 };
 
@@ -62,14 +62,26 @@ pub(crate) fn ends(clock: &Clock, activity: &Activity, minutes: &[Minute], faile
 }
 
 /// The requests of a service in each minute, and its errors on a scale of their own, so that a few of them show.
-pub(crate) fn requests(clock: &Clock, minutes: &[TrafficMinute]) -> Markup {
+pub(crate) fn requests(clock: &Clock, minutes: &[TrafficMinute], gaps: &[TrafficGap]) -> Markup {
     let [all, failed, refused] = [REQUESTS, FAILED, REFUSED].map(|kind| minutes.iter().map(kind.count).sum::<u64>());
     html! {
         section id="requests" {
             h2 { "Requests" }
-            @if minutes.is_empty() { p { "There were none in the last hour." } } @else {
-                p { (count(all, "request")) " in the last hour" @if failed + refused == 0 { ", without errors" } }
+            @if !minutes.is_empty() {
+                p {
+                    @if !gaps.is_empty() { "At least " } (count(all, "request")) " in the last hour"
+                    @if failed + refused == 0 && gaps.is_empty() { ", without errors" }
+                }
                 (by_minute(clock, minutes, "Requests", &[REQUESTS]))
+            }
+            @else if gaps.is_empty() { p { "There were none in the last hour." } }
+            @else { p { "None are known." } }
+            @for gap in gaps {
+                p { small {
+                    @if let Some(ms) = gap.until_ms {
+                        "Requests to " (text(&gap.node)) " before its start at " (clock.at(ms)) " are not counted."
+                    } @else { "Requests to " (text(&gap.node)) " are not counted, because it does not answer." }
+                } }
             }
         }
         @if failed + refused > 0 {
@@ -92,16 +104,25 @@ pub(crate) fn response_time(micros: u64) -> String {
     }
 }
 
+/// A time that responses have not exceeded. It is rounded up, so that this stays true.
+fn time_bound(micros: u64) -> String {
+    match micros {
+        ..10_000 => response_time(micros.next_multiple_of(100)),
+        10_000..=999_000 => response_time(micros.next_multiple_of(1_000)),
+        _ => format!("{}.{:02} s", micros.div_ceil(10_000) / 100, micros.div_ceil(10_000) % 100),
+    }
+}
+
 /// For each minute, the times within which half of the responses began, and 99 % of them.
 fn latency(clock: &Clock, minutes: &[TrafficMinute]) -> Markup {
     let times = |minute: &TrafficMinute| minute.p50_us.zip(minute.p99_us);
-    let Some((half, most)) = minutes.iter().rev().find_map(times) else { return Markup::default() };
+    let latest = minutes.iter().rev().find_map(|minute| Some((minute.start_ms, times(minute)?)));
+    let Some((latest_ms, (half, most))) = latest else { return Markup::default() };
     let peak = minutes.iter().filter_map(|minute| minute.p99_us).max().unwrap_or(most);
     let bar = |start_ms: u64| {
         let minute = minutes.iter().find(|minute| minute.start_ms == start_ms);
         let (half, most) = minute.and_then(times).unwrap_or_default();
-        let title =
-            |share, time| format!("{}: {share} within {}", clock.format(start_ms, "%H:%M"), response_time(time));
+        let title = |share, time| format!("{}: {share} within {}", clock.format(start_ms, "%H:%M"), time_bound(time));
         vec![
             Segment { size: half as f64, class: None, title: title("half", half) },
             Segment { size: most.saturating_sub(half) as f64, class: Some("held"), title: title("99 %", most) },
@@ -112,11 +133,11 @@ fn latency(clock: &Clock, minutes: &[TrafficMinute]) -> Markup {
         section id="latency" {
             h2 { "Latency" }
             p {
-                "Lately, half of the responses began within " (response_time(half)) ", and "
-                span.held { "99 % within " (response_time(most)) }
+                "In the minute of " (clock.at(latest_ms)) ", half of the responses began within " (time_bound(half)) ", and "
+                span.held { "99 % within " (time_bound(most)) }
             }
-            (stacked(&bars, 64, &format!("Response times in each minute, at most {}", response_time(peak))))
-            (hour_axis(clock, &format!("at most {}", response_time(peak))))
+            (stacked(&bars, 64, &format!("Response times in each minute, 99 % within {}", time_bound(peak))))
+            (hour_axis(clock, &format!("up to {}", time_bound(peak))))
         }
     }
 }
@@ -221,4 +242,13 @@ fn total(segments: &[Segment]) -> f64 {
 /// The length that stands for this part of the whole.
 fn part(size: f64, whole: f64) -> f64 {
     if size > 0.0 { (SIZE * size / whole).min(SIZE) } else { 0.0 }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_bound_is_rounded_up() {
+        let shown = [401, 9_999, 12_001, 999_500, 1_040_001].map(super::time_bound);
+        assert_eq!(shown, ["0.5 ms", "10 ms", "13 ms", "1.00 s", "1.05 s"]);
+    }
 }

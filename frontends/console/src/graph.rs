@@ -13,7 +13,10 @@ use quorla_definitions::links;
 pub(crate) use layout::Direction;
 use layout::{GraphLayout, Point, Size};
 
-const CARD_WIDTH: f64 = 184.0;
+const CARD_WIDTH_MIN: f64 = 184.0;
+/// What a card needs beside its name, and for each character of that.
+const CARD_MARGIN: f64 = 52.0;
+const CHARACTER_WIDTH: f64 = 9.5;
 /// The heights of cards with two and with three lines.
 const CARD_HEIGHTS: [f64; 2] = [60.0, 78.0];
 const START: Size = Size { width: 160.0, height: 60.0 };
@@ -26,7 +29,7 @@ const SCALE_MIN: f64 = 0.8;
 pub(crate) struct Graph {
     pub(crate) nodes: Vec<Node>,
     pub(crate) arrows: Vec<Arrow>,
-    card_height: f64,
+    card: Size,
 }
 
 #[derive(Default)]
@@ -62,7 +65,10 @@ impl Graph {
         }
         arrows.extend((steps.is_empty() && nodes.len() > 1).then(|| arrow(0, 1, false)));
         let has_terms = steps.iter().any(|step| !card::terms(step).is_empty());
-        Self { nodes, arrows, card_height: CARD_HEIGHTS[usize::from(has_terms)] }
+        // R228: cards are as wide as the longest name.
+        let longest = steps.iter().map(|step| step.name.len()).max().unwrap_or(definition.name.len());
+        let width = (CARD_MARGIN + CHARACTER_WIDTH * longest as f64).ceil().max(CARD_WIDTH_MIN);
+        Self { nodes, arrows, card: Size { width, height: CARD_HEIGHTS[usize::from(has_terms)] } }
     }
 
     /// The picture for a page: from left to right, and on phones from top to bottom.
@@ -78,8 +84,7 @@ impl Graph {
 
     /// This takes the CPU for a bounded time.
     pub(crate) fn draw(&self, direction: Direction) -> Markup {
-        let card = Size { width: CARD_WIDTH, height: self.card_height };
-        let sizes: Vec<Size> = (0..self.nodes.len()).map(|node| if node == 0 { START } else { card }).collect();
+        let sizes: Vec<Size> = (0..self.nodes.len()).map(|node| if node == 0 { START } else { self.card }).collect();
         let ends: Vec<(usize, usize)> = self.arrows.iter().map(|arrow| (arrow.from, arrow.to)).collect();
         let Some(GraphLayout { size, nodes, routes }) = layout::place(&sizes, &ends, direction) else {
             return html! {

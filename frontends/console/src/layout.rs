@@ -54,6 +54,7 @@ impl Page {
         let body = html! {
             a.skip href="#main" { "Skip to content" }
             (self.header(visit))
+            @if let Some(done) = &visit.notice { p.notice id="done" { (text(done)) } }
             @if welcome.leader.is_none() {
                 p.notice id="no-leader" {
                     "Node " (welcome.node) " knows " b.held {
@@ -70,7 +71,8 @@ impl Page {
                 ", " time { (clock.format(clock.now_ms, "%H:%M:%S")) } " in " (clock.zone())
             }
         };
-        document(status, &self.title, &body)
+        let shown = visit.notice.as_ref().map(|_| [crate::notice::removal(&visit.site)]);
+        (shown, document(status, &self.title, &crate::team::in_html(visit, body))).into_response()
     }
 
     fn header(&self, visit: &Visit) -> Markup {

@@ -3,9 +3,9 @@
 //! ```text
 //! site     the routes, and the headers of every answer; all but the login needs a visit
 //! visit    a person who is logged in: asks the cluster with that person's token
-//! login    tokens and cookies; oidc logs in through an identity provider
-//! team     the switch between teams
-//! action   the forms that change something
+//! login    sessions and cookies; oidc logs in through an identity provider
+//! team     the team in the address of each page
+//! action   the forms that change something; notice says what they have done
 //! live     tells the script when a page is out of date
 //! terminal the screen and the keys of a session
 //! download files of file sets
@@ -25,6 +25,7 @@ mod graph;
 mod layout;
 mod live;
 mod login;
+mod notice;
 mod oidc;
 mod pages;
 mod parts;
@@ -73,7 +74,7 @@ pub trait ClusterConnection: Send + Sync {
     async fn ask(&self, request: Request) -> Result<Reply, ErrorBody>;
 }
 
-/// Creates and revokes the tokens of people who log in through an identity provider.
+/// Begins and ends the sessions that every node accepts: those of tokens, and those of people whom an identity provider names.
 #[async_trait]
 pub trait Sessions: Send + Sync {
     /// All teams, with the groups that give access to them.
@@ -88,11 +89,17 @@ pub trait Sessions: Send + Sync {
     /// Why the cluster did not create one.
     async fn open(&self, person: String, grant: Grant, life: Duration) -> Result<String, ErrorBody>;
 
-    /// Revokes a token if `open` has created it.
+    /// Returns a new secret that stands for a token. `request` is as for [`Entrance::enter`].
     ///
     /// # Errors
-    /// Why the cluster did not revoke it.
-    async fn close(&self, token: &str) -> Result<(), ErrorBody>;
+    /// Why the cluster did not record it.
+    async fn open_for(&self, token: &str, request: &Extensions) -> Result<String, ErrorBody>;
+
+    /// Ends a session that `open` or `open_for` has begun.
+    ///
+    /// # Errors
+    /// Why the cluster did not end it.
+    async fn close(&self, token: &str, request: &Extensions) -> Result<(), ErrorBody>;
 
     /// Notes that the login in an HTTP request with these extensions has failed.
     fn note_failure(&self, request: &Extensions, error: &ErrorBody);
@@ -100,7 +107,7 @@ pub trait Sessions: Send + Sync {
 
 /// How a console is served.
 pub struct Settings {
-    /// The name of the cookie with the token. Browsers share cookies between the ports of a host.
+    /// The name of the cookie with the session. Browsers share cookies between the ports of a host.
     pub cookie: String,
     /// Whether browsers reach it over HTTPS.
     pub is_https: bool,

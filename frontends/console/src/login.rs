@@ -1,6 +1,11 @@
-//! Logging in and out. The cookie holds the token, so every node accepts it, and revoking the token ends the login.
+//! Logging in and out. The cookie holds the secret of a session, which stands for the token until the logout (R223).
 //!
 //! Scripts can't read the cookie, and the HTTP API ignores it.
+
+use std::{
+    collections::VecDeque,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
 
 use axum::{
     http::{StatusCode, header, request::Parts},
@@ -20,6 +25,41 @@ use crate::{
 
 pub(crate) const PATH: &str = "/console/login";
 pub(crate) const LOGOUT: &str = "/console/logout";
+/// A further local session ends the oldest one.
+const LOCAL_SESSIONS_MAX: usize = 1_024;
+
+/// The sessions that only this process knows: those of `quorla console`, and those that the cluster could not record,
+/// because it has no leader or has not finished its upgrade. Each is the digest of its secret, and its token.
+#[derive(Default)]
+pub(crate) struct LocalSessions(Mutex<VecDeque<(String, String)>>);
+
+impl LocalSessions {
+    /// What the cluster is shown for the value of a cookie.
+    pub(crate) fn credential(&self, cookie: &str) -> String {
+        let digest = derived("session", cookie);
+        self.all()
+            .iter()
+            .find(|(known, _)| *known == digest)
+            .map_or_else(|| cookie.to_owned(), |(_, token)| token.clone())
+    }
+
+    fn open(&self, token: String) -> String {
+        let secret = URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
+        let mut all = self.all();
+        all.truncate(LOCAL_SESSIONS_MAX - 1);
+        all.push_front((derived("session", &secret), token));
+        secret
+    }
+
+    fn close(&self, cookie: &str) {
+        let digest = derived("session", cookie);
+        self.all().retain(|(known, _)| *known != digest);
+    }
+
+    fn all(&self) -> MutexGuard<'_, VecDeque<(String, String)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
 /// A link that logs in at the console with this URL. Browsers send no part after `#`, so the token is in no server's log.
 #[must_use]
@@ -78,23 +118,31 @@ pub(crate) fn choose_team(grants: &[oidc::Grant], back: &str) -> Response {
 pub(crate) async fn log_in(site: &Site, request: &Parts, form: &Fields) -> Result<Response, ErrorBody> {
     // Copying often adds blanks and line breaks.
     let token: String = form.text("token").unwrap_or_default().chars().filter(char::is_ascii_graphic).collect();
-    match site.entrance.enter(&token, None, &request.extensions).await {
-        Ok(_) => Ok(([set_cookie(site, &site.cookie, &token, None)], Redirect::to(form.back())).into_response()),
-        Err(error) if error.code == ErrorCode::Denied => Ok(page(site, form, Some(&error.message))),
-        Err(error) => Err(error),
+    match site.entrance.enter(&token, None, &request.extensions).await.map(drop) {
+        Ok(()) => {}
+        Err(error) if error.code == ErrorCode::Denied => return Ok(page(site, form, Some(&error.message))),
+        Err(error) => return Err(error),
     }
+    let recorded = match &site.sessions {
+        Some(sessions) => sessions.open_for(&token, &request.extensions).await.ok(),
+        None => None,
+    };
+    let session = recorded.unwrap_or_else(|| site.local_sessions.open(token));
+    Ok(([set_cookie(site, &site.cookie, &session, None)], Redirect::to(form.back())).into_response())
 }
 
-pub(crate) async fn log_out(visit: &Visit) -> Response {
+pub(crate) async fn log_out(visit: &Visit, request: &Parts) -> Response {
     let site = &visit.site;
+    let session = cookie(request, &site.cookie).unwrap_or_default();
+    site.local_sessions.close(session);
     let closed = match &site.sessions {
-        Some(sessions) => sessions.close(&visit.token).await,
-        None => Ok(()),
+        Some(sessions) if session == visit.token => sessions.close(session, &request.extensions).await,
+        _ => Ok(()),
     };
     let next = match closed {
         Ok(()) => Redirect::to(PATH).into_response(),
         Err(error) => {
-            let hint = "This browser is logged out, but the token of its session is valid until it expires.";
+            let hint = "This browser is logged out, but its session is valid until its token expires or is revoked.";
             layout::refused(None, "/", &error.hint(hint))
         }
     };

@@ -19,7 +19,9 @@ mod questions;
 mod queues;
 pub(crate) mod search;
 mod services;
+mod stuck;
 pub(crate) mod teams;
+mod trial;
 
 use axum::{
     http::StatusCode,
@@ -39,6 +41,8 @@ pub(crate) async fn serve(visit: &Visit, path: &str, query: &Fields) -> Result<R
             None => jobs::page(visit, query).await?,
         },
         "/console/job" => job::page(visit, query).await?,
+        stuck::PATH => stuck::page(visit, query).await?,
+        trial::PATH => trial::page(visit, query).await?,
         "/console/questions" => questions::page(visit).await?,
         "/console/functions" => functions::list(visit, query).await?,
         "/console/function" => functions::page(visit, query).await?,
@@ -58,7 +62,7 @@ pub(crate) async fn serve(visit: &Visit, path: &str, query: &Fields) -> Result<R
         teams::PATH => teams::page(visit).await?,
         "/console/account" => account::page(visit),
         audit::PATH => audit::page(visit, query).await?,
-        action::CONFIRM => action::confirm(visit, query).await?,
+        action::CONFIRM => Box::pin(action::confirm(visit, query)).await?,
         _ => return Err(not_found()),
     };
     Ok(page.respond(visit, StatusCode::OK, Some(next_event)))

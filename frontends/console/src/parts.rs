@@ -1,15 +1,16 @@
 //! Small parts of pages: text from users, numbers, states and links.
 //!
-//! `html!` escapes all text. Text from users is also cut, and isolated so that it can't change the direction of what follows.
+//! `html!` escapes all text. Text from users is also isolated, so that it can't change the direction of what follows. R228: a long
+//! text scrolls and a long list folds, so that nothing is lost.
 
 use maud::{Markup, html};
 use quorla_client::{FunctionKey, JobId, JobPhase, JobState, JobSummary, PauseView, json};
 
 use crate::time::Clock;
 
-/// Maximum number of characters of an inline text.
+/// An inline text with more characters gets a box that scrolls.
 const LINE_CHARS_MAX: usize = 300;
-/// Maximum number of bytes of a text in a block.
+/// Bytes that are shown of a value that can be downloaded.
 pub(crate) const BLOCK_BYTES_MAX: usize = 64 << 10;
 
 /// The words and the class of a job that waits for a budget.
@@ -17,9 +18,15 @@ pub(crate) const WAITS_FOR_BUDGET: (&str, &str) = ("waiting for a budget", "held
 
 /// Text from users, in a line.
 pub(crate) fn text(text: &str) -> Markup {
-    html! { bdi { (cut(text, LINE_CHARS_MAX)) } }
+    isolated(text, None)
 }
 
+fn isolated(text: &str, direction: Option<&str>) -> Markup {
+    let is_long = text.chars().nth(LINE_CHARS_MAX).is_some();
+    html! { bdi class=[is_long.then_some("long")] tabindex=[is_long.then_some("0")] dir=[direction] { (text) } }
+}
+
+/// Only for a label whose whole text is on the same page, or one link away.
 pub(crate) fn cut(text: &str, chars_max: usize) -> String {
     text.char_indices().nth(chars_max).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
@@ -29,24 +36,32 @@ pub(crate) fn sentence(reason: &str) -> Markup {
     let mut letters = reason.chars();
     let first = letters.next().map(|first| first.to_ascii_uppercase());
     let whole: String = first.into_iter().chain(letters).collect();
-    html! { bdi dir="ltr" { (cut(whole.trim_end_matches('.'), 2 * LINE_CHARS_MAX)) } "." }
+    html! { (isolated(whole.trim_end_matches('.'), Some("ltr"))) "." }
 }
 
 /// A value from users, such as a result or a state, in a block. JSON objects and lists are shown as they were written.
 pub(crate) fn block(label: &str, bytes: &[u8]) -> Markup {
+    html! { pre tabindex="0" role="region" aria-label=(label) { (String::from_utf8_lossy(bytes)) } }
+}
+
+/// The same, but of a large value only its beginning, with a link to this address.
+pub(crate) fn block_or_download(label: &str, bytes: &[u8], address: &str) -> Markup {
     let end = str::from_utf8(bytes).map_or(BLOCK_BYTES_MAX, |text| text.floor_char_boundary(BLOCK_BYTES_MAX));
     let shown = &bytes[..bytes.len().min(end)];
     html! {
-        pre tabindex="0" role="region" aria-label=(label) { (String::from_utf8_lossy(shown)) }
+        (block(label, shown))
         @if shown.len() < bytes.len() {
-            p { small { "The first " (number(shown.len())) " of " (number(bytes.len())) " bytes." } }
+            p { small {
+                "The first " (number(shown.len())) " of " (number(bytes.len())) " bytes. " a href=(address) { "Download all of it" }
+            } }
         }
     }
 }
 
-/// A link to this address, if a block shows only the beginning of these bytes.
-pub(crate) fn download_link(bytes: &[u8], address: &str) -> Markup {
-    html! { @if bytes.len() > BLOCK_BYTES_MAX { p { small { a href=(address) { "Download all of it" } } } } }
+/// The first `max` items, and the others folded away. `render` draws either part.
+pub(crate) fn folded<T>(items: &[T], max: usize, render: impl Fn(&[T]) -> Markup) -> Markup {
+    let (first, rest) = items.split_at(items.len().min(max));
+    html! { (render(first)) @if !rest.is_empty() { details { summary { (number(rest.len())) " more" } (render(rest)) } } }
 }
 
 /// JSON in a block, with one member on each line. Anything else is shown as it is.
@@ -144,7 +159,7 @@ pub(crate) fn job_address(job: JobId) -> String {
 }
 
 pub(crate) fn job_link(job: JobId, name: &str) -> Markup {
-    html! { a href=(job_address(job)) { (cut(name, LINE_CHARS_MAX)) } }
+    html! { a href=(job_address(job)) { (name) } }
 }
 
 pub(crate) fn queue_link(queue: &str) -> Markup {
@@ -181,10 +196,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_from_users_is_escaped_isolated_and_cut() {
+    fn text_from_users_is_escaped_isolated_and_whole() {
         assert_eq!(text("<b a=\"x\">&").0, "<bdi>&lt;b a=&quot;x&quot;&gt;&amp;</bdi>");
-        assert_eq!(text(&"ä".repeat(1_000)).0.matches('ä').count(), LINE_CHARS_MAX);
-        assert!(block("Result", &vec![b'a'; 10 << 20]).0.len() < BLOCK_BYTES_MAX + 200);
+        assert_eq!(text(&"ä".repeat(1_000)).0.matches('ä').count(), 1_000);
+        let large = vec![b'a'; 1 << 20];
+        assert!(block("Prompt", &large).0.len() > large.len());
+        let beginning = block_or_download("Result", &large, "/all").0;
+        assert!(beginning.len() < BLOCK_BYTES_MAX + 300 && beginning.contains("href=\"/all\""));
+    }
+
+    #[test]
+    fn the_rest_of_a_long_list_is_folded() {
+        let shown = |max| folded(&[1, 2, 3], max, |items| html! { @for item in items { (item) } }).0;
+        assert_eq!([shown(3), shown(1)], ["123", "1<details><summary>2 more</summary>23</details>"]);
     }
 
     #[test]

@@ -48,11 +48,12 @@ const HEADERS: [(HeaderName, &str); 4] = [
 /// What all requests share.
 pub(crate) struct Site {
     pub(crate) entrance: Box<dyn Entrance>,
-    /// The name of the cookie with the token.
+    /// The name of the cookie with the session.
     pub(crate) cookie: String,
     pub(crate) is_https: bool,
     pub(crate) is_forwarded: bool,
     pub(crate) sessions: Option<Arc<dyn Sessions>>,
+    pub(crate) local_sessions: login::LocalSessions,
     pub(crate) provider: Option<Provider>,
     /// Permits for concurrent downloads of archives.
     pub(crate) archives: Arc<Semaphore>,
@@ -68,8 +69,19 @@ pub fn router(entrance: impl Entrance + 'static, settings: Settings) -> Router {
     let cookie = if is_https { format!("__Host-{cookie}") } else { cookie };
     let provider = oidc.zip(sessions.clone()).map(|(settings, sessions)| Provider::new(settings, sessions));
     let archives = Arc::new(Semaphore::new(download::ARCHIVES_MAX));
-    let site = Site { entrance: Box::new(entrance), cookie, is_https, is_forwarded, sessions, provider, archives };
-    Router::new().route("/", any(serve)).route("/console/{*page}", any(serve)).with_state(Arc::new(site))
+    let local_sessions = login::LocalSessions::default();
+    let site = Site {
+        entrance: Box::new(entrance),
+        cookie,
+        is_https,
+        is_forwarded,
+        sessions,
+        local_sessions,
+        provider,
+        archives,
+    };
+    let paths = ["/", "/console", "/console/", "/console/{*page}"];
+    paths.into_iter().fold(Router::new(), |router, path| router.route(path, any(serve))).with_state(Arc::new(site))
 }
 
 async fn serve(State(site): State<Arc<Site>>, request: Request) -> Response {
@@ -80,6 +92,7 @@ async fn serve(State(site): State<Arc<Site>>, request: Request) -> Response {
         _ => Ok((StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, "GET, HEAD, POST")]).into_response()),
     };
     let mut response = answer.unwrap_or_else(|error| layout::refused(None, "/", &error));
+    team::in_redirect(&request, &mut response);
     response.headers_mut().extend(HEADERS.map(|(name, value)| (name, HeaderValue::from_static(value))));
     response
 }
@@ -88,6 +101,7 @@ async fn read(site: &Arc<Site>, request: &Parts) -> Result<Response, ErrorBody> 
     let query = Fields::parse(request.uri.query().unwrap_or_default().as_bytes());
     let file = |kind, text: &'static str| Ok(([(header::CONTENT_TYPE, kind)], text).into_response());
     match (request.uri.path(), &site.provider) {
+        ("/console" | "/console/", _) => Ok(Redirect::to("/").into_response()),
         (STYLE, _) => file("text/css; charset=utf-8", STYLE_SHEET),
         (editor::SCRIPT, _) => file("text/javascript; charset=utf-8", include_str!("../assets/editor.js")),
         (SCRIPT, _) => file("text/javascript; charset=utf-8", include_str!("../assets/live.js")),
@@ -103,8 +117,8 @@ async fn read(site: &Arc<Site>, request: &Parts) -> Result<Response, ErrorBody> 
                     request.uri.path_and_query().map_or("/", |here| here.as_str()),
                 ));
             };
-            if let Some(switched) = team::switch(&visit, request, &query).await? {
-                return Ok(switched);
+            if let Some(redirect) = team::of_job(&visit, request, &query).await? {
+                return Ok(redirect);
             }
             let answer = match path {
                 live::CHANGES => live::changes(&visit, &query).await,
@@ -155,9 +169,9 @@ async fn change(site: &Arc<Site>, request: &Parts, body: Body) -> Result<Respons
             Err(ErrorBody::new(ErrorCode::Denied, "this form is not from your current login or team")
                 .hint("Reload the page, and try again."))
         }
-        login::LOGOUT => Ok(login::log_out(&visit).await),
+        login::LOGOUT => Ok(login::log_out(&visit, request).await),
         terminal::KEYS => Ok(terminal::keys(&visit, &form).await),
-        action::PATH => action::perform(&visit, &body, &form).await.map(|next| Redirect::to(&next).into_response()),
+        action::PATH => Box::pin(action::perform(&visit, &body, &form)).await,
         editor::PATH => Box::pin(editor::change(&visit, form)).await,
         bulk::PATH => bulk::perform(&visit, &form).await.map(|page| page.respond(&visit, StatusCode::OK, None)),
         _ => Err(pages::not_found()),
@@ -226,7 +240,10 @@ impl Fields {
 
     /// The page to show next. It is always one of the console, so that a link can't lead through it to another site.
     pub(crate) fn back(&self) -> &str {
-        let is_page = |path: &&str| path.starts_with("/console/") && path.bytes().all(|byte| byte.is_ascii_graphic());
+        let is_page = |path: &&str| {
+            (path.starts_with("/console/") || path.starts_with("/?"))
+                && path.bytes().all(|byte| byte.is_ascii_graphic())
+        };
         self.text("back").filter(is_page).unwrap_or("/")
     }
 }
@@ -240,6 +257,7 @@ mod tests {
         for (form, expected) in [
             ("back=%2Fconsole%2Fjobs%3Fqueue%3Da", "/console/jobs?queue=a"),
             ("back=https://example.com/console/", "/"),
+            ("back=/?team=red", "/?team=red"),
             ("back=//example.com", "/"),
             ("back=/console/%0d%0aSet-Cookie:+a", "/"),
             ("", "/"),

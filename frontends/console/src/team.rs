@@ -1,67 +1,64 @@
-//! The switch between teams, for people who see all of them.
+//! The team that a page shows. It is part of the page's address, and of every address on the page (R222).
 //!
-//! A cookie holds the chosen team, so that links need not repeat it. `team=NAME` in the address of any page sets it.
+//! Pages write their links and forms without it; [`in_html`] adds it to all of them.
 
 use axum::{
-    http::request::Parts,
+    http::{HeaderValue, header, request::Parts},
     response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
-use quorla_client::{DEFAULT_TEAM, ErrorBody, JobQuery, Reply, Request, check_team_name};
+use quorla_client::{DEFAULT_TEAM, ErrorBody, JobQuery, Reply, Request};
 
 use crate::{
-    login::{cookie, set_cookie},
+    login,
     pages::teams,
-    parts::address,
-    site::{Fields, Site},
+    parts::{address, hidden},
+    site::Fields,
     visit::{READ, Visit},
 };
 
 /// The value of `team` that stands for all teams. No team can have this name.
 pub(crate) const ALL: &str = "*";
 
-/// The team that a request has chosen.
-pub(crate) fn chosen<'r>(site: &Site, request: &'r Parts) -> Option<&'r str> {
-    cookie(request, &cookie_name(site)).filter(|name| check_team_name(name).is_ok())
+/// The team that the address of a request names.
+pub(crate) fn chosen(request: &Parts) -> Option<String> {
+    Fields::parse(request.uri.query().unwrap_or_default().as_bytes()).owned("team").filter(|team| team != ALL)
 }
 
-pub(crate) fn cookie_name(site: &Site) -> String {
-    format!("{}-team", site.cookie)
-}
-
-/// The redirect that switches teams, if the address names a team, or shows a job of another team than the chosen one.
-pub(crate) async fn switch(visit: &Visit, request: &Parts, query: &Fields) -> Result<Option<Response>, ErrorBody> {
-    let (team, next) = match (query.text("team"), request.uri.path()) {
-        (Some(team), path) => {
-            let others = request.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.starts_with("team="));
-            (team.to_owned(), format!("{path}?{}", others.collect::<Vec<_>>().join("&")))
-        }
-        (None, "/console/job") if visit.welcome.sees_all_teams && visit.welcome.has_teams => {
-            let query = JobQuery { job: query.required("id")?, read: READ };
-            let Some(team) = other_team_of(visit, request, query).await else { return Ok(None) };
-            (team, visit.here.clone())
-        }
-        _ => return Ok(None),
-    };
-    let cookie = match team.as_str() {
-        ALL => set_cookie(&visit.site, &cookie_name(&visit.site), "", Some(0)),
-        name => check_team_name(name).map(|()| set_cookie(&visit.site, &cookie_name(&visit.site), name, None))?,
-    };
-    let next = if next.starts_with("/console/") && next.is_ascii() { next.as_str() } else { "/" };
-    Ok(Some(([cookie], Redirect::to(next.trim_end_matches('?'))).into_response()))
-}
-
-/// The page of a job links to its queue and definition, whose names mean something only in the job's team.
-async fn other_team_of(visit: &Visit, request: &Parts, query: JobQuery) -> Option<String> {
-    // The script fetches the page again and again, and must not undo a switch that was made in another tab.
-    if request.headers.get("sec-fetch-mode").is_some_and(|mode| mode != "navigate") {
-        return None;
+/// Adds the team of a page to its links and forms. Text from users is not taken for one, because its quotes are escaped.
+pub(crate) fn in_html(visit: &Visit, page: Markup) -> Markup {
+    match &visit.welcome.team {
+        Some(team) => maud::PreEscaped(with_team(&page.0, team)),
+        None => page,
     }
-    let everywhere = visit.site.entrance.enter(&visit.token, None, &request.extensions).await.ok()?;
-    let Ok(Reply::Job(job)) = everywhere.ask(Request::Info(query)).await else { return None };
+}
+
+/// Adds the team of a request to the address that it is redirected to.
+pub(crate) fn in_redirect(request: &Parts, response: &mut Response) {
+    let Some(team) = chosen(request) else { return };
+    let Some(location) = response.headers_mut().get_mut(header::LOCATION) else { return };
+    let next = location.to_str().ok().and_then(|address| added(address, &team, "&"));
+    if let Some(next) = next.and_then(|next| HeaderValue::try_from(next).ok()) {
+        *location = next;
+    }
+}
+
+/// The page of a job links to its queue and definition, whose names mean something only in the job's team. So it
+/// redirects to that team.
+pub(crate) async fn of_job(visit: &Visit, request: &Parts, query: &Fields) -> Result<Option<Response>, ErrorBody> {
+    if request.uri.path() != "/console/job" || !visit.welcome.sees_all_teams || !visit.welcome.has_teams {
+        return Ok(None);
+    }
+    let query = JobQuery { job: query.required("id")?, read: READ };
+    let everywhere = visit.site.entrance.enter(&visit.token, None, &request.extensions).await?;
+    let Ok(Reply::Job(job)) = everywhere.ask(Request::Info(query)).await else { return Ok(None) };
     let team = job.team.unwrap_or_else(|| DEFAULT_TEAM.to_owned());
-    let is_other = team != visit.welcome.team.as_deref().unwrap_or(DEFAULT_TEAM);
-    (is_other && check_team_name(&team).is_ok()).then_some(team)
+    if team == visit.welcome.team.as_deref().unwrap_or(DEFAULT_TEAM) {
+        return Ok(None);
+    }
+    let others = request.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.starts_with("team="));
+    let here = format!("{}?{}", request.uri.path(), others.collect::<Vec<_>>().join("&"));
+    Ok(added(&here, &team, "&").filter(|next| next.is_ascii()).map(|next| Redirect::to(&next).into_response()))
 }
 
 /// The link to the page of teams in the header of each page. It names the team that the page shows.
@@ -72,7 +69,7 @@ pub(crate) fn current(visit: &Visit) -> Markup {
     }
 }
 
-/// An address that switches to an object's team, for pages that show the objects of all teams.
+/// An address in an object's team, for pages that show the objects of all teams.
 pub(crate) fn address_in(visit: &Visit, team: Option<&str>, path: &str, query: &[(&str, &str)]) -> String {
     address(path, &[query, &[("team", other(visit, team).unwrap_or_default())]].concat())
 }
@@ -86,4 +83,53 @@ pub(crate) fn other<'t>(visit: &Visit, team: Option<&'t str>) -> Option<&'t str>
 /// Says after a name which team it is in, on a page that shows all teams.
 pub(crate) fn mark(visit: &Visit, team: Option<&str>) -> Markup {
     html! { @if let Some(team) = other(visit, team) { " " small { "team " (team) } } }
+}
+
+fn with_team(page: &str, team: &str) -> String {
+    let mut page = page.to_owned();
+    for attribute in [" href=\"", " action=\""] {
+        let mut parts = page.split(attribute);
+        let mut written = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let (address, rest) = part.split_once('"').unwrap_or((part, ""));
+            let own = added(address, team, "&amp;");
+            written.extend([attribute, own.as_deref().unwrap_or(address), "\""]);
+            // A form that is sent with GET replaces the query of its address with its fields.
+            match rest.split_once('>').filter(|_| own.is_some() && attribute.contains("action")) {
+                Some((tag, content)) => written.extend([tag, ">", hidden("team", team).0.as_str(), content]),
+                None => written.push_str(rest),
+            }
+        }
+        page = written;
+    }
+    page
+}
+
+/// `None` if the address names a team already, or is of no page that has one.
+fn added(address: &str, team: &str, and: &str) -> Option<String> {
+    let (page, fragment) = address.split_at(address.find('#').unwrap_or(address.len()));
+    let (path, query) = page.split_once('?').unwrap_or((page, ""));
+    let is_page = path == "/" || (path.starts_with("/console/") && path != login::PATH);
+    let has_team = query.split(and).any(|pair| pair.starts_with("team="));
+    let team: String = url::form_urlencoded::byte_serialize(team.as_bytes()).collect();
+    (is_page && !has_team)
+        .then(|| format!("{path}?{query}{}team={team}{fragment}", if query.is_empty() { "" } else { and }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn links_and_forms_get_the_team_and_text_does_not() {
+        let page = html! {
+            a href="/" {} a href="/console/nodes?a=1&b=2#w" {} a href="/?team=*" {} a href="/docs" {}
+            form action="/console/jobs" id="f" { " href=\"/\"" }
+        };
+        let expected = html! {
+            a href="/?team=red" {} a href="/console/nodes?a=1&b=2&team=red#w" {} a href="/?team=*" {} a href="/docs" {}
+            form action="/console/jobs?team=red" id="f" { (hidden("team", "red")) " href=\"/\"" }
+        };
+        assert_eq!(with_team(&page.0, "red"), expected.0);
+    }
 }

@@ -18,6 +18,11 @@ impl Clock {
         Self { now_ms, zone }
     }
 
+    /// The same time in the zone with this name, if there is one.
+    pub(crate) fn in_zone(&self, name: &str) -> Option<Self> {
+        Some(Self::new(self.now_ms, TimeZone::get(name).ok()?))
+    }
+
     pub(crate) fn zone(&self) -> &str {
         self.zone.iana_name().unwrap_or("UTC")
     }

@@ -16,6 +16,7 @@ use crate::team;
 use crate::{
     ClusterConnection,
     login::{cookie, derived},
+    notice,
     site::{Fields, Site},
     time::Clock,
 };
@@ -29,6 +30,8 @@ pub(crate) struct Visit {
     pub(crate) site: Arc<Site>,
     pub(crate) cluster: Box<dyn ClusterConnection>,
     pub(crate) token: String,
+    /// What the form before this page has done.
+    pub(crate) notice: Option<String>,
     pub(crate) welcome: Welcome,
     pub(crate) clock: Clock,
     /// The path and query of the page, without what the script adds.
@@ -49,19 +52,17 @@ pub(crate) use ask;
 impl Visit {
     /// `None` if the request has no valid token.
     pub(crate) async fn begin(site: &Arc<Site>, request: &Parts) -> Result<Option<Self>, ErrorBody> {
-        let Some(token) = cookie(request, &site.cookie) else { return Ok(None) };
-        let entered = match enter(site, request, token, team::chosen(site, request)).await {
-            // The team was removed, or was chosen in an earlier login.
-            Err(error) if error.code == ErrorCode::NotFound => enter(site, request, token, None).await,
-            entered => entered,
-        };
-        let Some((cluster, welcome)) = entered? else { return Ok(None) };
+        let Some(session) = cookie(request, &site.cookie) else { return Ok(None) };
+        let token = site.local_sessions.credential(session);
+        let team = team::chosen(request);
+        let Some((cluster, welcome)) = enter(site, request, &token, team.as_deref()).await? else { return Ok(None) };
         let zone = cookie(request, ZONE_COOKIE).and_then(|name| TimeZone::get(name).ok());
         let here = request.uri.path_and_query().map_or("/", |here| here.as_str());
         Ok(Some(Self {
             site: Arc::clone(site),
             cluster,
-            token: token.to_owned(),
+            token,
+            notice: notice::of(site, request),
             clock: Clock::new(welcome.server_time_ms, zone.unwrap_or(TimeZone::UTC)),
             welcome,
             here: here.split("&shown=").next().unwrap_or(here).to_owned(),
@@ -69,7 +70,7 @@ impl Visit {
     }
 
     /// The value of the CSRF field. Other sites can't compute it, because they can't read the cookie. It depends on the
-    /// team, so that a form about one team's queue does not change another team's after a switch in a second tab.
+    /// team, so that a form about one team's queue never changes that of another team.
     pub(crate) fn csrf(&self) -> String {
         derived(&format!("csrf{}", self.welcome.team.as_deref().unwrap_or_default()), &self.token)
     }

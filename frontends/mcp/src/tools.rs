@@ -62,6 +62,8 @@ pub(crate) enum Effect {
     Starts,
     /// It changes or ends something that exists.
     Destroys,
+    /// It decides what a job has asked a person.
+    Answers,
 }
 
 /// One call of a tool.
@@ -143,7 +145,8 @@ impl Effect {
     pub(crate) fn needs(self, approval: Approval) -> bool {
         match approval {
             Approval::None => false,
-            Approval::Destructive => self == Self::Destroys,
+            Approval::Answers => self == Self::Answers,
+            Approval::Destructive => matches!(self, Self::Destroys | Self::Answers),
             Approval::Changes => self != Self::Reads,
         }
     }

@@ -54,7 +54,7 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn submit_array(&mut self, submit: &SubmitArray) -> Outcome {
         check(submit)?;
         let SubmitArray { request, spec, tasks, running_max, seed } = submit;
-        let digest = request::digest("array", &codec::encode(&(spec.without_context(), tasks, running_max)));
+        let digest = request::digest("array", &codec::encode(&(spec.as_digested(), tasks, running_max)));
         if let DedupResult::Repeated(reply) = self.admit(request, &digest)? {
             self.give_up_upload(request);
             return Ok(reply);

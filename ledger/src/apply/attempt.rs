@@ -66,7 +66,9 @@ impl<R: Records> Transaction<'_, R> {
         let stopped = stopped.or(is_moved.then_some(StopCause::Drain));
         record.close_attempt(Course::Ended { at, end, stopped });
         let verdict = record.verdict(stopped, &exit);
-        self.count_end(record.queue_name(), placed.fence, verdict);
+        // R235: a change that fails in a trial must not stop the other jobs of the queue.
+        let counted = if record.trial_of().is_some() { AttemptVerdict::Unknown } else { verdict };
+        self.count_end(record.queue_name(), placed.fence, counted);
         if verdict == AttemptVerdict::Fails {
             self.recount_failures(&mut record, placed.fence);
         }

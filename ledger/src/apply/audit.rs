@@ -31,7 +31,7 @@ impl<R: Records> Transaction<'_, R> {
                 // The record of a token, and with it the rights of its jobs, is never replaced.
                 if self.hot().name_of(principal).is_none() {
                     let limits = TokenLimits::default();
-                    self.save_principal(PrincipalRecord { principal, name, role: None, limits, at: self.now() });
+                    self.save_principal(PrincipalRecord::new(principal, name, None, limits, self.now()));
                 }
                 Ok(Reply::Recorded)
             }
@@ -39,6 +39,8 @@ impl<R: Records> Transaction<'_, R> {
                 let team = self.hot().trust.tokens().find(token).and_then(|token| token.team);
                 if self.may_manage(Some(by), team) { self.revoke_token(token) } else { Ok(Reply::TokenRevoked) }
             }
+            AuditCommand::ChangeLogin { token, login, is_open } => self.change_login(token, login, is_open),
+            AuditCommand::RevokeWithWork(revocation) => self.revoke_with_work(&revocation),
             AuditCommand::AbortRotation { root, .. } => self.remove_root(root),
             AuditCommand::TakeKeyboard { by, team, job, from } => {
                 let spec = self.kept_spec(job).filter(|spec| spec.team() == team).ok_or(Refusal::JobIsUnknown)?;

@@ -19,7 +19,7 @@ use crate::{
     command::Request,
     cost::{
         Charge, ChargeRecord, Cost, CostCommand, CostOutcome, CostRefusal, Day, EXPIRED_SUMS_MAX, Expense, JobSpending,
-        Money, OpenCharge, SumKey, Used,
+        Money, OpenCharge, Spenders, SumKey, Used,
     },
     defect::Defect,
     ids::JobId,
@@ -29,7 +29,7 @@ use crate::{
     spec::check::SpecFault,
     step::Requester,
     tables,
-    version::CHARGES_CLOSED,
+    version::{CHARGES_CLOSED, DATA_FOLLOWED},
 };
 
 const DONE: Reply = Reply::Cost(CostOutcome::Done);
@@ -68,7 +68,7 @@ impl<R: Records> Transaction<'_, R> {
         };
         let worst = Cost::of_request(charge.amount.unwrap_or_default(), charge.input_tokens, charge.output_tokens);
         let worst = worst.as_estimate();
-        self.book(&mut booking, Amounts::open(worst));
+        self.book(&mut booking, Amounts::open(worst), None);
         let mut spending = self.spending(job).expect("it was just charged");
         // A lost attempt stays charged.
         spending.charges.retain(|earlier| earlier.fence == fence);
@@ -100,7 +100,7 @@ impl<R: Records> Transaction<'_, R> {
         };
         self.rebook(&booking, Amounts::open(worst), Amounts::settled(cost));
         for limit in self.limits(&booking) {
-            self.warn_if_settled(&booking, &limit);
+            self.warn_if_settled(&booking, &limit, cost.amount);
             if cost.amount < worst.amount {
                 self.recheck(&limit.id);
             }
@@ -150,8 +150,9 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(self.meet(&booking, Some(attempt.job), *meeting));
         }
         let cost = Cost::of_request(expense.amount, expense.input_tokens, expense.output_tokens);
-        self.book(&mut booking, Amounts::settled(cost));
-        self.limits(&booking).iter().for_each(|limit| self.warn_if_settled(&booking, limit));
+        let spenders = (expense.on.is_some() && !self.replays_before(DATA_FOLLOWED)).then(|| Spenders::of(&booking));
+        self.book(&mut booking, Amounts::settled(cost), spenders.as_ref());
+        self.limits(&booking).iter().for_each(|limit| self.warn_if_settled(&booking, limit, cost.amount));
         self.remember(request, digest, &DONE);
         Ok(DONE)
     }

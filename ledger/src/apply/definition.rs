@@ -28,7 +28,7 @@ use crate::{
     record::Pause,
     reply::{Refusal, Reply},
     service::ServiceRefusal,
-    spec::check::within,
+    spec::check::{SpecFault, within},
     tables,
     units::{Bytes, Millis, to_u64},
 };
@@ -52,8 +52,8 @@ impl<R: Records> Transaction<'_, R> {
             DefinitionCommand::Apply { request, template, first_due, if_version } => {
                 self.apply_definition(&request, *template, first_due.as_ref(), if_version)
             }
-            DefinitionCommand::Change { request, name, change, first_due } => {
-                self.change_definition(&request, &name, change, first_due.as_ref())
+            DefinitionCommand::Change { request, name, change, first_due, if_version } => {
+                self.change_definition(&request, &name, change, first_due.as_ref(), if_version)
             }
             DefinitionCommand::Start { request, name, input, seed, options } => {
                 self.start_by_hand(&request, &name, input, options, seed)
@@ -82,6 +82,27 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn current_version(&self, record: &DefinitionRecord) -> VersionRecord {
         self.read(&tables::definition_version(record.team, &record.name, record.version))
             .expect("the current version is kept")
+    }
+
+    /// R213: whether its trigger starts nothing, because the token that has applied it is revoked.
+    pub(super) fn is_revoked_definition(&self, record: &DefinitionRecord) -> bool {
+        self.hot().principals.has_revocations()
+            && record.on.is_some()
+            && self.hot().revocation_of(self.current_version(record).by).is_some()
+    }
+
+    /// Refuses what would start the trigger of such a definition.
+    pub(super) fn check_not_revoked(&self, record: &DefinitionRecord) -> Result<(), Refusal> {
+        if !self.is_revoked_definition(record) {
+            return Ok(());
+        }
+        let why = "the token that has applied the definition is revoked; apply it again, or let an administrator \
+                   run `quorla token revoke TOKEN --transfer-to OTHER`";
+        Err(Refusal::SpecIsInvalid(SpecFault::Invalid(why.to_owned())))
+    }
+
+    pub(super) fn is_paused_definition(&self, record: &DefinitionRecord) -> bool {
+        record.paused.is_some() || self.is_revoked_definition(record)
     }
 
     /// Stores a definition, and keeps the hot state equal to the tables.
@@ -151,7 +172,10 @@ impl<R: Records> Transaction<'_, R> {
         let differs = |current: Template| {
             current.definition != template.definition || current.pinned_sets().ne(template.pinned_sets())
         };
-        let changed = record.version == 0 || differs(self.current_version(&record).template);
+        // R213: a user who applies the definition of a revoked token expects it to run.
+        let changed = record.version == 0
+            || differs(self.current_version(&record).template)
+            || self.is_revoked_definition(&record);
         if changed {
             self.check_service(request, &template)?;
             self.check_part_of_definitions(&record)?;
@@ -171,13 +195,18 @@ impl<R: Records> Transaction<'_, R> {
         name: &str,
         change: DefinitionChange,
         first_due: Option<&FirstDue>,
+        if_version: Option<u32>,
     ) -> Outcome {
         let digest = request::digest("change definition", &codec::encode(&(name, &change)));
         if let DedupResult::Repeated(reply) = self.admit(request, &digest)? {
             return Ok(reply);
         }
         let mut record = self.definition(request.team, name)?;
+        record.check_version(if_version)?;
         let by = request.principal;
+        if matches!(change, DefinitionChange::Resume) {
+            self.check_not_revoked(&record)?;
+        }
         match change {
             DefinitionChange::Pause { reason } if record.paused.is_none() => {
                 record.paused = Some(Pause { by, since: self.now(), reason });

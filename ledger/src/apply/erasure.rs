@@ -20,7 +20,7 @@ use crate::{
     ids::{JobId, NodeId, NodeKey, TeamId},
     key::{self, FunctionKey, Message},
     ledger::Records,
-    limits::{EXPIRED_JOBS_MAX, EXPIRED_RECORDS_MAX, Limit},
+    limits::{EXPIRED_JOBS_MAX, EXPIRED_KEPT_MAX, EXPIRED_RECORDS_MAX, Limit},
     notification::PendingNotification,
     outcome::StopCause,
     record::{JobRecord, NodeRecord},
@@ -153,6 +153,7 @@ impl<R: Records> Transaction<'_, R> {
                 return Err(Refusal::ExpiryIsStale);
             }
             ErasureStep::RemoveSets { seen, sets } => drop(self.expire_sets(seen, &sets)),
+            ErasureStep::EraseEvents(numbers) => numbers.into_iter().for_each(|number| self.erase_event(team, number)),
             ErasureStep::Finish => {
                 let now = self.now();
                 let erasures = &mut self.meta().erasures;
@@ -231,6 +232,7 @@ pub(crate) fn check(command: &ErasureCommand) -> Result<(), Refusal> {
         }
         ErasureCommand::Advance(_, ErasureStep::MergeSums(sums)) => (sums.len(), SUMS_MERGED_MAX),
         ErasureCommand::Advance(_, ErasureStep::RemoveJobs(jobs)) => (jobs.len(), EXPIRED_JOBS_MAX),
+        ErasureCommand::Advance(_, ErasureStep::EraseEvents(numbers)) => (numbers.len(), EXPIRED_KEPT_MAX),
         ErasureCommand::Expire { erasures, tombstones } => (erasures.len() + tombstones.len(), EXPIRED_RECORDS_MAX),
         ErasureCommand::Advance(..) | ErasureCommand::NoteScrub { .. } => return Ok(()),
     };

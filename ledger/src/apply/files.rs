@@ -31,7 +31,7 @@ use crate::{
     spec::{JobSpec, check::SpecFault},
     tables::{self, Key, Table},
     units::{Bytes, Millis},
-    version::{GIVEN_FILES, KEEPS_NAMED_JOBS},
+    version::{GIVEN_FILES, KEEPS_NAMED_JOBS, SEPARATE_HOME},
 };
 
 /// The upload numbers of a generation begin at a multiple of this, so that a restored cluster reuses no number of the
@@ -328,7 +328,8 @@ impl<R: Records> Transaction<'_, R> {
 
     /// It has no versions if the name is new.
     fn name_record(&self, team: TeamId, name: &str) -> NameRecord {
-        let new = || NameRecord { name: name.to_owned(), versions: Vec::new(), given: Vec::new() };
+        let has_separate_home = !self.replays_before(SEPARATE_HOME);
+        let new = || NameRecord { name: name.to_owned(), versions: Vec::new(), given: Vec::new(), has_separate_home };
         self.read(&tables::files_name(team, name)).unwrap_or_else(new)
     }
 

@@ -47,6 +47,8 @@ impl<R: Records> Transaction<'_, R> {
     /// Gives a call the defaults of its function. Returns whether there are any. Doing it twice changes nothing more.
     pub(crate) fn give_defaults(&self, spec: &mut JobSpec) -> bool {
         let defaults = self.hot().functions.called(&spec.demand).and_then(|known| known.defaults.as_deref());
+        // R235: a run of a trial takes no cache, budget or label of its function.
+        let defaults = defaults.filter(|_| spec.trial.is_none());
         defaults.inspect(|defaults| spec.take_defaults(defaults)).is_some()
     }
 
@@ -140,6 +142,7 @@ impl<R: Records> Transaction<'_, R> {
     /// The queue in which a new job will wait.
     pub(crate) fn queue_with_defaults(&self, spec: &JobSpec) -> String {
         let defaults = self.hot().functions.called(&spec.demand).and_then(|known| known.defaults.as_deref());
+        let defaults = defaults.filter(|_| spec.trial.is_none());
         defaults.and_then(|defaults| spec.default_queue(defaults)).unwrap_or(&spec.queue).to_owned()
     }
 

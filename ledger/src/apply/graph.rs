@@ -25,9 +25,9 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn submit_graph(&mut self, graph: SubmitGraph) -> Outcome {
         check(&graph)?;
         let SubmitGraph { request, mut jobs, seed } = graph;
-        let without_context =
-            |job: &GraphSpec| GraphSpec { spec: job.spec.without_context().into_owned(), after: job.after.clone() };
-        let digest = request::digest("graph", &codec::encode(&jobs.iter().map(without_context).collect::<Vec<_>>()));
+        let as_digested =
+            |job: &GraphSpec| GraphSpec { spec: job.spec.as_digested().into_owned(), after: job.after.clone() };
+        let digest = request::digest("graph", &codec::encode(&jobs.iter().map(as_digested).collect::<Vec<_>>()));
         if let DedupResult::Repeated(reply) = self.admit(&request, &digest)? {
             return Ok(reply);
         }

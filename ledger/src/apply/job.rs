@@ -69,7 +69,7 @@ impl<R: Records> Transaction<'_, R> {
         check_kind(request.id.is_plain())?;
         spec.check().map_err(Refusal::SpecIsInvalid)?;
         let bytes = codec::encode(&Stored::V1(&spec));
-        let digest = match spec.without_context() {
+        let digest = match spec.as_digested() {
             Cow::Borrowed(_) => self.submit_digest(&bytes, seed),
             Cow::Owned(covered) => self.submit_digest(&codec::encode(&Stored::V1(covered)), seed),
         };
@@ -351,6 +351,9 @@ impl JobRecord {
     ) -> Self {
         if spec.restart != Restart::OnFailure {
             extras.get_or_insert_default().restart = spec.restart;
+        }
+        if let Some(role) = spec.trial_role() {
+            extras.get_or_insert_default().trial = Some(role);
         }
         if let Some(name) = spec.key_or_workspace().cloned() {
             extras.get_or_insert_default().key = Some(JobKey { name, has_turn: false });

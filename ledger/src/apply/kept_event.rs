@@ -23,18 +23,19 @@ use crate::{
     spec::check::SpecFault,
     tables,
     units::Bytes,
-    version::EVENT_RUNS_COUNTED,
+    version::{DATA_FOLLOWED, EVENT_RUNS_COUNTED},
 };
 
 /// Definitions that one event remembers. Its readers can change while it is kept.
 const HANDLERS_MAX: usize = 4 * EVENT_READERS_MAX;
 
 impl<R: Records> Transaction<'_, R> {
-    /// Adds an event to its topic. `from` is the definition whose job has published it.
+    /// Adds an event to its topic. `job` has published it, and `from` is the definition of that job.
     pub(super) fn keep_event(
         &mut self,
         topic: &Topic,
         by: Principal,
+        job: Option<JobId>,
         from: Option<String>,
         handled_by: BTreeMap<String, u32>,
         input: &[u8],
@@ -55,6 +56,8 @@ impl<R: Records> Transaction<'_, R> {
             from,
             input_bytes: Bytes::of(input),
             handled_by,
+            publisher: job.filter(|_| !matches!(input, b"" | b"null") && !self.replays_before(DATA_FOLLOWED)),
+            is_erased: false,
         };
         let entry = KeptEntry::Event(Box::new(event.clone()));
         head.bytes.0 += entry.bytes().0;
@@ -80,6 +83,18 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn kept_input(&self, team: TeamId, event: &KeptEvent) -> Vec<u8> {
         let key = tables::kept_input(&Topic { team, of: event.topic.clone() }, event.position);
         self.read::<Payload>(&key).expect("R102: an input is kept with its event").into_bytes()
+    }
+
+    /// R215: removes the input of an event, if that is still kept.
+    pub(super) fn erase_event(&mut self, team: TeamId, number: u64) {
+        let Some(event) = self.kept_event(team, number) else { return };
+        let mut head = self.kept_head(team);
+        head.bytes.0 -= event.input_bytes.0;
+        self.put(tables::kept_head(team), head);
+        let topic = Topic { team, of: event.topic.clone() };
+        self.put(tables::kept_input(&topic, event.position), Payload::from(Vec::<u8>::new()));
+        let erased = KeptEvent { input_bytes: Bytes(0), is_erased: true, ..event };
+        self.put(tables::kept_event(team, number), KeptEntry::Event(Box::new(erased)));
     }
 
     /// R171: changes how many runs of this job's definition have handled its event, if it is the run of a kept one. The record
@@ -111,6 +126,7 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         let record = self.definition(request.team, &name)?;
+        self.check_not_revoked(&record)?;
         let template = self.current_version(&record).template;
         let events: Vec<KeptEvent> =
             numbers.iter().filter_map(|number| self.kept_event(request.team, *number)).collect();

@@ -153,13 +153,14 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     pub(crate) fn change_state(&mut self, change: ChangeState) -> Outcome {
-        let ChangeState { request, queue, function, key, change } = change;
+        let ChangeState { request, queue, function, key, change, if_version } = change;
         let digest = request::digest("state", &codec::encode(&(&queue, &function, &key, change)));
         if let DedupResult::Repeated(reply) = self.admit(&request, &digest)? {
             return Ok(reply);
         }
         let name = FunctionKey { team: request.team, queue: &queue, function: &function, key: &key };
         let known = self.key_record(name).ok_or(Refusal::StateIsUnknown)?;
+        known.check_version(if_version)?;
         let source = match change {
             StateChange::Reset => StateSource::Reset(request.principal),
             StateChange::Rollback { to } => StateSource::Rollback { by: request.principal, to },

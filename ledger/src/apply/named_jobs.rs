@@ -25,7 +25,7 @@ const EARLIER_ARRAYS_MAX: usize = 32;
 
 impl JobSpec {
     /// The jobs whose saved files it gets.
-    pub(super) fn named_jobs(&self) -> impl Iterator<Item = JobId> {
+    pub(crate) fn named_jobs(&self) -> impl Iterator<Item = JobId> {
         let files = self.program.options.files.iter();
         files.filter_map(|files| if let FilesRef::SavedBy(job) = files.set { Some(job) } else { None })
     }

@@ -22,10 +22,10 @@ use crate::{
     record::{JobExtras, JobRecord},
     reply::Refusal,
     run::{PlannedStep, RunStepState, StepProgress},
-    spec::{JobSpec, check::SpecFault},
+    spec::{JobSpec, When, check::SpecFault},
     step::{Flow, RecordedSteps, Reopening},
     tables,
-    version::{EFFECTS_UNDONE, RETRIES_CONTINUE},
+    version::{EFFECTS_UNDONE, RETRIED_ONCE, RETRIES_CONTINUE},
 };
 
 /// A new job or array that continues an ended one.
@@ -68,6 +68,7 @@ impl<R: Records> Transaction<'_, R> {
             // A specification is kept exactly as long as its job, which is not live.
             None => self.read(&tables::spec(job)).ok_or(Refusal::JobIsUnknown)?,
         };
+        self.check_not_retried(job, ended.as_ref())?;
         spec.not_before_ms = None;
         spec.after = if ignore_after { Vec::new() } else { self.conditions_of_retry(job, &spec)? };
         let plan = latest.then(|| self.move_to_latest(&request, ended.as_mut(), &mut spec, from.as_deref()));
@@ -125,6 +126,19 @@ impl<R: Records> Transaction<'_, R> {
             return Err(Refusal::SpecIsInvalid(SpecFault::Invalid(why.to_owned())));
         }
         Ok(ended)
+    }
+
+    /// R224: the work of a job that has not succeeded passes to its retry, and that of a task also to the retry of its array.
+    fn check_not_retried(&self, job: JobId, ended: Option<&JobRecord>) -> Result<(), Refusal> {
+        if self.replays_before(RETRIED_ONCE) || self.ended_with(job) == Some(When::Success) {
+            return Ok(());
+        }
+        let Some(by) = self.newest_retry(job).or_else(|| self.newest_retry(job.of_task()?.0)) else { return Ok(()) };
+        // R153: the refusal of an undo also says whether its step is undone by now.
+        if let Some(former) = ended {
+            self.undo_to_retry(former)?;
+        }
+        Err(DefinitionRefusal::RunWasRetried { by }.into())
     }
 
     fn retry_job(&mut self, mut again: Repetition<'_>, has_new_input: bool) -> Outcome {

@@ -122,7 +122,8 @@ impl<R: Records> Transaction<'_, R> {
     /// R102: whether an event may end this step. Its publisher must have been allowed to answer the step, were it a question.
     pub(super) fn may_wake(&self, team: TeamId, event: &KeptEvent, step: JobId) -> bool {
         let limits = event.limits.as_ref().filter(|_| !self.hot().defect.is(Defect::EventLimitsUnchecked));
-        limits.is_none_or(|limits| self.check_job(&Scope { principal: event.by, team, limits }, step).is_ok())
+        !event.is_erased
+            && limits.is_none_or(|limits| self.check_job(&Scope { principal: event.by, team, limits }, step).is_ok())
     }
 
     /// Refuses what would take a submitter beyond its quota. Returns whether it has one.

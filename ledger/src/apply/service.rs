@@ -34,6 +34,7 @@ use crate::{
     spec::JobSpec,
     tables,
     units::{Bytes, to_u64},
+    version::CHANGES_AS_SEEN,
 };
 
 const DONE: Reply = Reply::Service(ServiceOutcome::Done);
@@ -120,6 +121,7 @@ impl<R: Records> Transaction<'_, R> {
     /// The version that a rollback restores if it names none.
     pub(super) fn rollback_default(&self, team: TeamId, name: &str) -> Option<u32> {
         match self.hot().service_named(team, name) {
+            Some(service) if service.record().is_rolling_back() && !self.replays_before(CHANGES_AS_SEEN) => None,
             Some(service) => service.record().rollback_version(),
             None => Some(self.definition(team, name).ok()?.version - 1),
         }
@@ -282,7 +284,11 @@ fn release(template: &Template, version: u32, id: ServiceId, known: Option<&Serv
 
 fn code(template: &Template, service: ServiceId, restarts: u64) -> Code {
     let Template { definition, spec, .. } = template;
-    let spec = JobSpec { notify: None, notify_options: None, ..spec.clone() };
+    let mut spec = JobSpec { notify: None, notify_options: None, ..spec.clone() };
+    // R206: the same file under version 0.4 had the same code, unless it has a sandbox.
+    let options = &mut spec.program.options;
+    options.isolation = options.isolation.filter(|_| options.sandbox);
+    options.names_code_on_node = false;
     let covered =
         (restarts, spec, &definition.params, &definition.health, definition.route.is_some(), definition.exclusive);
     let digest = request::digest("code", &codec::encode(&covered));

@@ -9,18 +9,19 @@ use quorla_api::limits::{PERSON_BYTES_MAX, TOKEN_SCOPES_MAX};
 
 use crate::{
     apply::{Outcome, pool, transaction::Transaction},
+    audit::WorkRevocation,
     command::{CreateToken, RedeemToken},
     ids::{KeyId, NodeKey, Principal, TeamId, TokenId},
     ledger::Records,
-    limits::{EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, Limit, TOKENS_MAX},
-    principal::PrincipalRecord,
+    limits::{EXPIRED_RECORDS_MAX, EXPIRED_TOKENS_MAX, Limit, REVOKED_TOKENS_MAX, TOKEN_LOGINS_MAX, TOKENS_MAX},
+    principal::{PrincipalRecord, TokenName},
     reply::{Refusal, Reply},
     spec::check::{self, SpecFault, within},
     tables,
     team::TeamRefusal,
     token::{ADMIN, JoinedNode, Token, TokenLimits, TokenRefusal, TokenRole},
     units::to_u64,
-    version::RECORDS_PEOPLE,
+    version::{RECORDS_PEOPLE, REVOCATIONS_STOP_WORK},
 };
 
 impl<R: Records> Transaction<'_, R> {
@@ -60,7 +61,21 @@ impl<R: Records> Transaction<'_, R> {
         }
         let at = self.now();
         let until = life.map(|life| self.now().after(life));
-        self.save_token(Token { id, name, role, by, at, until, joined: None, person, limits, team, pool, inputs });
+        self.save_token(Token {
+            id,
+            name,
+            role,
+            by,
+            at,
+            until,
+            joined: None,
+            person,
+            limits,
+            team,
+            pool,
+            inputs,
+            logins: Vec::new(),
+        });
         Ok(Reply::TokenCreated)
     }
 
@@ -80,6 +95,7 @@ impl<R: Records> Transaction<'_, R> {
             team: None,
             pool: None,
             inputs: false,
+            logins: Vec::new(),
         });
     }
 
@@ -110,6 +126,57 @@ impl<R: Records> Transaction<'_, R> {
     pub(crate) fn revoke_token(&mut self, token: TokenId) -> Outcome {
         if self.hot().trust.tokens().find(token).is_some() {
             self.remove_token(token);
+        }
+        Ok(Reply::TokenRevoked)
+    }
+
+    /// R223: logins are part of their token's record, so they end with it.
+    pub(crate) fn change_login(&mut self, token: TokenId, login: TokenId, is_open: bool) -> Outcome {
+        let tokens = self.hot().trust.tokens();
+        let mut record = tokens.find(token).ok_or(Refusal::TokenIsUnknown)?.clone();
+        if !is_open {
+            record.logins.retain(|known| *known != login);
+        } else if !tokens.has_login(login) {
+            if record.logins.len() >= TOKEN_LOGINS_MAX {
+                record.logins.remove(0);
+            }
+            record.logins.push(login);
+        }
+        self.save_token(record);
+        Ok(Reply::Recorded)
+    }
+
+    /// Passes over tokens that the sender may not manage, or whose work was handed on before.
+    pub(super) fn revoke_with_work(&mut self, revocation: &WorkRevocation) -> Outcome {
+        let WorkRevocation { by, tokens, successor, .. } = revocation;
+        if tokens.len() > REVOKED_TOKENS_MAX {
+            return Err(Refusal::CommandIsTooLarge);
+        }
+        let may_succeed = |token: &Token| {
+            token.role.can_own_work() && self.may_manage(Some(*by), token.team) && !tokens.contains(&token.id)
+        };
+        if successor.is_some_and(|id| !self.hot().trust.tokens().find(id).is_some_and(may_succeed)) {
+            return Err(Refusal::TokenIsUnknown);
+        }
+        let successor = successor.map(|id| Principal(id.0));
+        for id in tokens {
+            let valid = self.hot().trust.tokens().find(*id);
+            let is_valid = valid.is_some();
+            let record = match valid {
+                Some(token) => Some(self.record_of(token, true)),
+                None => self.hot().principals.find(Principal(id.0)).cloned(),
+            };
+            let is_managed = |token: &TokenName| self.may_manage(Some(*by), token.team);
+            let Some(record) = record.filter(|it| it.successor.is_none() && it.token.as_ref().is_some_and(is_managed))
+            else {
+                continue;
+            };
+            if is_valid {
+                self.forget_token(*id);
+            }
+            if record.role.is_some_and(TokenRole::can_own_work) {
+                self.save_principal(PrincipalRecord { at: self.now(), revoked_by: Some(*by), successor, ..record });
+            }
         }
         Ok(Reply::TokenRevoked)
     }
@@ -167,14 +234,23 @@ impl<R: Records> Transaction<'_, R> {
 
     pub(crate) fn remove_token(&mut self, id: TokenId) {
         let token = self.hot().trust.tokens().find(id).expect("the caller looked");
-        let principal = Principal(id.0);
-        let name = token.holder_name().to_owned();
-        let role = token.role;
-        let limits = token.limits.clone();
-        // Nodes and viewers leave nothing behind that names them.
-        if !matches!(role, TokenRole::Node | TokenRole::Viewer) && !self.replays_before(RECORDS_PEOPLE) {
-            self.save_principal(PrincipalRecord { principal, name, role: Some(role), limits, at: self.now() });
+        if token.role.can_own_work() && !self.replays_before(RECORDS_PEOPLE) {
+            let record = self.record_of(token, !self.replays_before(REVOCATIONS_STOP_WORK));
+            self.save_principal(record);
         }
+        self.forget_token(id);
+    }
+
+    /// What is kept of a token that is removed now.
+    fn record_of(&self, token: &Token, keeps_name: bool) -> PrincipalRecord {
+        let holder = token.holder_name().to_owned();
+        PrincipalRecord {
+            token: keeps_name.then(|| TokenName { name: token.name.clone(), team: token.team }),
+            ..PrincipalRecord::new(Principal(token.id.0), holder, Some(token.role), token.limits.clone(), self.now())
+        }
+    }
+
+    fn forget_token(&mut self, id: TokenId) {
         self.delete(tables::token(id));
         Arc::make_mut(&mut self.hot_mut().trust).tokens_mut().forget(id);
     }

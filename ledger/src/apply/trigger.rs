@@ -116,7 +116,7 @@ impl<R: Records> Transaction<'_, R> {
         if let Some(job) = digest.and_then(|digest| self.read(&tables::delivery(&digest))) {
             return Ok(if publishes.is_some() { DONE } else { Reply::Submitted { job } });
         }
-        if record.paused.is_some() {
+        if self.is_paused_definition(&record) {
             return Err(DefinitionRefusal::IsPaused.into());
         }
         if self.event_of_hook(&record).as_ref() != publishes.as_ref().map(|topic| &topic.name) {
@@ -124,7 +124,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         let (job, reply) = if let Some(EventTopic { name: event, key }) = publishes {
             // R102: the event has the limits of the token that has applied the definition.
-            let owner = self.current_version(&record).by;
+            let owner = self.hot().owner_of(self.current_version(&record).by);
             let request = self.own_request(owner, team, seed, JobId::from_parts).traced(trace).request;
             let id = request.id;
             self.distribute_event(&Publish { request, event, input, from: None, seed, key }, true)?;
@@ -173,6 +173,8 @@ impl<R: Records> Transaction<'_, R> {
         if let DedupResult::Repeated(reply) = self.admit(request, &digest)? {
             return Ok(reply);
         }
+        let publisher = publish.from.filter(|job| job.is_plain() && !self.is_foreign(request.team, *job));
+        publisher.and_then(|job| self.live_job(job)).map_or(Ok(()), |job| job.check_may_have_effect())?;
         // An event with a key may be the first command of its version.
         let published = self.distribute_event(publish, key.is_some() || !self.replays_before(KEPT_EVENTS))?;
         let reply = Reply::Definition(DefinitionOutcome::Published(Box::new(published)));
@@ -188,14 +190,13 @@ impl<R: Records> Transaction<'_, R> {
     /// try again.
     fn distribute_event(&mut self, publish: &Publish, is_kept: bool) -> Result<EventPublished, Refusal> {
         let Publish { request, event, input: bytes, from, seed, key } = publish;
-        let own = from
-            .filter(|job| !self.is_foreign(request.team, *job))
-            .and_then(|job| self.origin_above(job))
-            .map(|origin| origin.definition);
+        let publisher = from.filter(|job| !self.is_foreign(request.team, *job));
+        let own = publisher.and_then(|job| self.origin_above(job)).map(|origin| origin.definition);
         let readers = self.readers(request.team, event).into_iter().filter(|reader| Some(&reader.name) != own.as_ref());
         let (readers, left_out): (Vec<_>, Vec<_>) =
             readers.partition(|reader| self.may_start_reader(request, event, &reader.name));
-        let (paused, active): (Vec<_>, Vec<_>) = readers.into_iter().partition(|reader| reader.paused.is_some());
+        let (paused, active): (Vec<_>, Vec<_>) =
+            readers.into_iter().partition(|reader| self.is_paused_definition(reader));
         let topic = Topic { team: request.team, of: EventTopic::new(event, key.as_deref()) };
         let is_counted = is_kept && !self.replays_before(EVENT_RUNS_COUNTED);
         let number = is_counted.then(|| self.kept_head(request.team).last + 1);
@@ -230,7 +231,7 @@ impl<R: Records> Transaction<'_, R> {
         }
         if is_kept {
             let handled_by = published.runs.iter().filter(|_| is_counted).map(|run| (run.definition.clone(), 1));
-            let kept = self.keep_event(&topic, request.principal, own, handled_by.collect(), bytes);
+            let kept = self.keep_event(&topic, request.principal, publisher, own, handled_by.collect(), bytes);
             self.offer_event(&topic, &kept, &mut published);
         }
         Ok(published)
@@ -293,7 +294,7 @@ impl<R: Records> Transaction<'_, R> {
             room = left;
             for reader in readers {
                 let run = self.new_run(&reader, Cause::Event(event.as_str().to_owned()), Some(input.clone().into()));
-                if reader.paused.is_some() {
+                if self.is_paused_definition(&reader) {
                     self.note_dropped(reader, SkipReason::Paused);
                 } else if event == ClusterEvent::CapacityLow {
                     self.start_unless_one_waits(reader, run, number);
@@ -349,6 +350,9 @@ impl<R: Records> Transaction<'_, R> {
 
     /// R56: at most one run of a schedule waits.
     fn start_scheduled(&mut self, record: &DefinitionRecord, due: Millis, seed: u64) -> Result<JobId, SkipReason> {
+        if self.is_revoked_definition(record) {
+            return Err(SkipReason::Paused);
+        }
         if self.has_waiting_run(record) {
             return Err(SkipReason::RunIsWaiting);
         }
@@ -378,7 +382,7 @@ impl<R: Records> Transaction<'_, R> {
         let input = input.unwrap_or_else(|| take(&mut spec.program.stdin).into_bytes());
         spec.set_input(input);
         self.give_defaults(&mut spec);
-        NewRun { submitter: by, spec, progress: RunProgress::fresh(&plan), plan, retry_of: None }
+        NewRun { submitter: self.hot().owner_of(by), spec, progress: RunProgress::fresh(&plan), plan, retry_of: None }
     }
 
     /// R131: the run has the key of its event, so that an erasure finds it and its retries, also after that event has expired.

@@ -39,6 +39,9 @@ pub enum DefinitionCommand {
         change: DefinitionChange,
         /// Set if it has a schedule afterwards.
         first_due: Option<FirstDue>,
+        /// The version that it must have now.
+        #[serde(default)]
+        if_version: Option<u32>,
     },
     /// Starts a run by hand.
     Start {

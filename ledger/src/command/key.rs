@@ -17,6 +17,9 @@ pub struct ChangeState {
     pub key: String,
     /// What to do.
     pub change: StateChange,
+    /// The version that must be the newest one.
+    #[serde(default)]
+    pub if_version: Option<u64>,
 }
 
 /// A change of a state by a person.

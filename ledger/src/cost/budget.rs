@@ -13,6 +13,7 @@ use crate::{
     record::{JobRecord, JobState},
     tables,
     units::Millis,
+    version::BUDGETS_FOR_EACH,
 };
 
 /// Names a budget. A scope can have one for each kind of period.
@@ -52,16 +53,26 @@ pub struct Recheck {
     pub id: BudgetId,
     /// The sum needed by the jobs that were resumed since then.
     pub promised: Money,
+    /// For each value of a label: the last budget of one value that has got this note too.
+    #[serde(default)]
+    pub after: Option<Box<BudgetId>>,
 }
 
 impl BudgetId {
+    /// The budget of each value of its label, with the same period. `None` if its scope is no label.
+    #[must_use]
+    pub fn to_each(&self) -> Option<Self> {
+        Some(Self { team: self.team, scope: self.scope.to_each()?, period: self.period })
+    }
+
     /// What its scope has spent in the period that has this day.
     #[must_use]
     pub fn tally(&self, read: Read<'_>, today: Day) -> Tally {
         if let BudgetScope::Job(job) = self.scope {
             return JobSpending::read(read, job).map(|spending| spending.tally(self.period, today)).unwrap_or_default();
         }
-        let sums = self.sums(today).filter_map(|(_, key)| record::<SumRecord>(read, &tables::cost_sum(key)));
+        let keys = self.sums(today).map(|(_, key)| key).chain(self.unreported_sums(today));
+        let sums = keys.filter_map(|key| record::<SumRecord>(read, &tables::cost_sum(key)));
         sums.fold(Tally::default(), |all, sum| all.plus(sum.tally))
     }
 
@@ -74,6 +85,13 @@ impl BudgetId {
             record::<SumRecord>(read, &tables::cost_sum(bound))
         });
         bounds.map(|sum| sum.tally.spent).sum()
+    }
+
+    /// The sums of the period so far that only budgets read. Only the value of a label has any.
+    fn unreported_sums(&self, today: Day) -> Vec<SumKey> {
+        let BudgetScope::Label { name, value } = &self.scope else { return Vec::new() };
+        let key = SumKey::unreported(today, self.team, &CostBy::Label(name.clone()), value);
+        self.period.first(today).to(today).map(|day| SumKey { day, ..key }).collect()
     }
 
     /// The sums of the period so far. A job has none.
@@ -121,6 +139,23 @@ impl Ledger {
         self.hot.budgets.of_team(team)
     }
 
+    /// The budgets that the value of a label has because each value has them. The id of each names that value.
+    #[must_use]
+    pub fn budgets_from_each(&self, team: TeamId, scope: &BudgetScope) -> Vec<BudgetRecord> {
+        let ids = Period::ALL.map(|period| BudgetId { team, scope: scope.clone(), period });
+        let applied = |id: BudgetId| {
+            let each = self.hot.budgets.inherited(&id).filter(|_| self.has_budgets_for_each())?;
+            Some(BudgetRecord { id, ..each.clone() })
+        };
+        ids.into_iter().filter_map(applied).collect()
+    }
+
+    /// Whether a budget for each value of a label limits them (R234).
+    #[must_use]
+    pub const fn has_budgets_for_each(&self) -> bool {
+        self.command_version() >= BUDGETS_FOR_EACH
+    }
+
     /// The budgets of all teams.
     pub fn all_budgets(&self) -> impl Iterator<Item = &BudgetRecord> {
         self.hot.budgets.all()
@@ -135,7 +170,9 @@ impl Ledger {
     /// How many jobs wait for this budget.
     #[must_use]
     pub fn budget_waiters(&self, id: &BudgetId) -> usize {
-        self.hot.budgets.waiting(id).len()
+        let budgets = &self.hot.budgets;
+        let of_values = budgets.awaited_values(id, None).filter(|value| budgets.inherited(value).is_some());
+        budgets.waiting(id).len() + of_values.map(|value| budgets.waiting(value).len()).sum::<usize>()
     }
 
     /// Each budget for which jobs wait, with their number.

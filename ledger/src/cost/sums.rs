@@ -1,15 +1,22 @@
 //! Sums of costs by day, team and value. They outlive their jobs.
 //!
 //! Each charge is added to at most one sum of each kind, so the sums of a kind never exceed that of the team. Values beyond the
-//! limits of a day share one sum.
+//! limits of a day share one sum. If each value of their label has a budget, each also gets a sum that only budgets read.
 
 use std::collections::BTreeMap;
 
 use quorla_api::limits::{COST_DAYS_KEPT, COST_LABEL_VALUES_MAX, COST_LABELS_MAX, COST_VALUES_MAX};
 use serde::{Deserialize, Serialize};
 
-use super::{BudgetScope, Cost, CostBy, Day, Money};
-use crate::{apply::request::digest, codec, ids::TeamId};
+use super::{Booking, BudgetScope, Cost, CostBy, Day, Money};
+use crate::{
+    apply::request::digest,
+    codec,
+    ids::{JobId, TeamId},
+};
+
+/// Jobs that the sum of a paid service remembers.
+const SPENDERS_MAX: usize = 16;
 
 /// Names a [`SumRecord`], or the [`DayHead`] in front of those of a day and team.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -37,6 +44,18 @@ pub struct SumRecord {
     pub cost: Cost,
     /// What budgets count. It also has the steps that have replaced the value with another one.
     pub tally: Tally,
+    /// Set if it is the sum of a paid service, whose name may say something about a customer (R216).
+    #[serde(default)]
+    pub spenders: Option<Spenders>,
+}
+
+/// Who has spent on a paid service on one day.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Spenders {
+    /// The sums of the labels and of the key that all expenses have had. These are digests.
+    pub common: Vec<SumKey>,
+    /// The jobs at the top of their trees. If there are too many, it has one more than its limit.
+    pub jobs: Vec<JobId>,
 }
 
 /// Money as budgets count it.
@@ -91,6 +110,12 @@ impl SumKey {
         Self { value: digest("cost value", value.as_bytes()), ..Self::shared(day, team, by) }
     }
 
+    /// What budgets count for a value that reports show in the shared sum (R234). No report reads it.
+    #[must_use]
+    pub fn unreported(day: Day, team: TeamId, by: &CostBy, value: &str) -> Self {
+        Self { by: digest("cost unreported", &codec::encode(by)), ..Self::of(day, team, by, value) }
+    }
+
     /// The sum of all that a team has spent on a day.
     #[must_use]
     pub fn total(day: Day, team: TeamId) -> Self {
@@ -101,6 +126,30 @@ impl SumKey {
     #[must_use]
     pub const fn has_expired(&self, today: Day) -> bool {
         self.day.0.saturating_add(COST_DAYS_KEPT) < today.0
+    }
+}
+
+impl Spenders {
+    /// Those of one expense.
+    pub(crate) fn of(booking: &Booking) -> Self {
+        let lines = booking.lines.iter().filter(|line| matches!(line.by, CostBy::Label(_) | CostBy::Key));
+        let common = lines.map(|line| SumKey::of(booking.day, booking.team, &line.by, &line.value)).collect();
+        Self { common, jobs: booking.payers.last().map(|top| top.job).into_iter().collect() }
+    }
+
+    /// Adds those of one more expense.
+    pub(crate) fn with(mut self, other: &Self) -> Self {
+        self.common.retain(|sum| other.common.contains(sum));
+        for job in &other.jobs {
+            if self.has_all_jobs() && !self.jobs.contains(job) {
+                self.jobs.push(*job);
+            }
+        }
+        self
+    }
+
+    pub(crate) const fn has_all_jobs(&self) -> bool {
+        self.jobs.len() <= SPENDERS_MAX
     }
 }
 

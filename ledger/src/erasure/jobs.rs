@@ -1,16 +1,18 @@
 //! Finds the jobs of an erasure, with all that hangs below them, and says which can be removed now.
 //!
 //! A step is removed only with the job at the top of its tree (R34), so a tree is erased as a whole if any of its jobs matches.
+//! The tree of a customer also has the jobs to which its data has passed (R215).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 
-use super::{Subject, read, visit};
+use super::{Subject, links::Links, read, visit};
 use crate::{
     array::{ArrayProgress, ArrayRecord},
     files::OutputRecord,
     history::End,
     ids::{JobId, TeamId},
+    kept_event::KeptEntry,
     ledger::Tables,
     named_jobs::NamedJobsRecord,
     outcome::Tails,
@@ -34,6 +36,8 @@ pub(super) struct Tree {
     pub(super) roots: Vec<JobId>,
     /// The roots and their steps.
     pub(super) jobs: Vec<JobId>,
+    /// How many of the roots are jobs of their own that have got its data.
+    pub(super) recipients: usize,
     /// The ends of those that have ended.
     pub(super) ends: Vec<End>,
     /// Whether one of them has not ended.
@@ -76,13 +80,17 @@ struct Search<'t, T> {
 
 /// The trees of a subject, the oldest first.
 pub(super) fn trees(tables: &impl Tables, team: TeamId, subject: &Subject, now: Millis) -> Vec<Tree> {
-    let tops: BTreeSet<JobId> = match subject {
-        Subject::Jobs(jobs) => jobs.iter().copied().filter(|job| tables.read(&tables::spec(*job)).is_some()).collect(),
+    let (mut tops, links): (BTreeSet<JobId>, Links) = match subject {
+        Subject::Jobs(jobs) => {
+            let kept = jobs.iter().copied().filter(|job| tables.read(&tables::spec(*job)).is_some());
+            (kept.collect(), Links::default())
+        }
         Subject::Customer { label, key, .. } => {
             let jobs = matching(tables, team, label.as_ref(), key.as_deref());
-            jobs.into_iter().filter_map(|job| successors(Some(job), |job| above(tables, *job)).last()).collect()
+            (jobs.into_iter().map(|job| top_of(tables, job)).collect(), Links::find(tables, team))
         }
     };
+    tops.extend(trial_runs(tables, team, subject).into_iter().map(|run| top_of(tables, run)));
     let mut search = Search { tables, now, seen: BTreeSet::new(), borrowers: BTreeMap::new(), users: BTreeMap::new() };
     visit(tables, &Table::Arrays.prefix(), |_, array: ArrayRecord| {
         if let Some(owner) = array.items_of.filter(|owner| *owner != array.id) {
@@ -95,33 +103,80 @@ pub(super) fn trees(tables: &impl Tables, team: TeamId, subject: &Subject, now: 
     let tree = |top| {
         let mut tree = Tree::default();
         search.add_root(&mut tree, top);
+        search.add_recipients(&mut tree, &links, &tops);
         Some(tree).filter(|tree| !tree.jobs.is_empty())
     };
-    tops.into_iter().filter_map(tree).collect()
+    tops.iter().copied().filter_map(tree).collect()
+}
+
+/// R238: the runs of trials that have copied from the subject. The jobs that they repeat may be gone.
+fn trial_runs(tables: &impl Tables, team: TeamId, subject: &Subject) -> Vec<JobId> {
+    let mut runs = Vec::new();
+    for table in [Table::Live, Table::Ended] {
+        visit(tables, &table.prefix(), |_, job: JobRecord| {
+            runs.extend((job.trial_of().is_some() && job.team() == team).then_some(job.id));
+        });
+    }
+    runs.retain(|run| {
+        let spec: Option<JobSpec> = read(tables, &tables::spec(*run));
+        let Some(sources) = spec.as_ref().and_then(JobSpec::trial_run).map(|run| &run.sources) else { return false };
+        match subject {
+            Subject::Jobs(jobs) => sources.jobs.iter().any(|job| jobs.contains(job)),
+            Subject::Customer { label, key, .. } => {
+                label.as_ref().is_some_and(|label| sources.labels.contains(label))
+                    || key.as_ref().is_some_and(|key| sources.keys.contains(key))
+            }
+        }
+    });
+    runs
 }
 
 /// The jobs and arrays that have the label or the key, or have waited for an event with that key.
 fn matching(tables: &impl Tables, team: TeamId, label: Option<&(String, String)>, key: Option<&str>) -> Vec<JobId> {
-    let mut jobs = Vec::new();
-    if let Some(key) = key {
-        for table in [Table::Live, Table::Ended] {
-            visit(tables, &table.prefix(), |_, job: JobRecord| {
-                let awaits = job.awaited_event().is_some_and(|event| event.topic.key.as_deref() == Some(key));
-                jobs.extend((awaits && job.team() == team).then_some(job.id));
-            });
-        }
-    }
+    let mut jobs = key.map(|key| receivers(tables, team, key)).unwrap_or_default();
     visit(tables, &Table::Specs.prefix(), |stored, spec: JobSpec| {
         let Some(job) = tables::job_of_spec(stored).filter(|_| spec.team() == team) else { return };
         let has_label = label.is_some_and(|(name, value)| spec.labels.get(name) == Some(value));
-        // A service would replace its instances for ever. They have their labels from its definition.
-        let is_managed =
-            || read(tables, &tables::live(job)).is_some_and(|job: JobRecord| job.check_unmanaged().is_err());
-        if (has_label || spec.customer_keys().any(|own| Some(own) == key)) && !is_managed() {
+        if (has_label || spec.customer_keys().any(|own| Some(own) == key)) && !is_managed(tables, job) {
             jobs.push(job);
         }
     });
     jobs
+}
+
+/// The steps that have waited for an event with this key, and jobs that have received one through a step that may be gone.
+fn receivers(tables: &impl Tables, team: TeamId, key: &str) -> Vec<JobId> {
+    let mut readers = BTreeSet::new();
+    visit(tables, &tables::kept_entries(team), |stored, entry: KeptEntry| {
+        if matches!(entry, KeptEntry::Cursor(topic) if topic.key.as_deref() == Some(key)) {
+            readers.extend(tables::of_kept_entry(stored).and_then(|(_, reader)| reader));
+        }
+    });
+    let mut jobs = Vec::new();
+    for table in [Table::Live, Table::Ended] {
+        visit(tables, &table.prefix(), |_, job: JobRecord| {
+            let awaits = job.awaited_event().is_some_and(|event| event.topic.key.as_deref() == Some(key));
+            // The last job of a chain comes after all its events. So may a job whose predecessor has expired.
+            let is_last = job.flow().is_none_or(|flow| flow.continued_as.is_none());
+            let has_gap = || {
+                let before = job.flow().and_then(|flow| flow.continues);
+                before.is_some_and(|before| tables.read(&tables::spec(before)).is_none())
+            };
+            let has_received =
+                readers.contains(&job.event_reader()) && (is_last || has_gap()) && !is_managed(tables, job.id);
+            jobs.extend(((awaits || has_received) && job.team() == team).then_some(job.id));
+        });
+    }
+    jobs
+}
+
+/// A service would replace its instances for ever. They have their labels from its definition.
+fn is_managed(tables: &impl Tables, job: JobId) -> bool {
+    read(tables, &tables::live(job)).is_some_and(|job: JobRecord| job.check_unmanaged().is_err())
+}
+
+fn top_of(tables: &impl Tables, job: JobId) -> JobId {
+    successors(Some(job), |job| above(tables, *job)).last().unwrap_or(job)
 }
 
 /// The job or run that this one is a step of, if that is kept.
@@ -148,6 +203,22 @@ impl<T: Tables> Search<'_, T> {
         if !self.seen.contains(&job) && self.tables.read(&tables::spec(job)).is_some() {
             tree.roots.push(job);
             self.add(tree, job);
+        }
+    }
+
+    /// Adds all that has got data from the tree, directly or not. Those in `tops` have trees of their own.
+    fn add_recipients(&mut self, tree: &mut Tree, links: &Links, tops: &BTreeSet<JobId>) {
+        let mut next = 0;
+        while let Some(&job) = tree.jobs.get(next) {
+            next += 1;
+            for &recipient in links.recipients_of(job) {
+                let top = top_of(self.tables, recipient);
+                if !tops.contains(&top) && !is_managed(self.tables, top) {
+                    let before = tree.jobs.len();
+                    self.add_root(tree, top);
+                    tree.recipients += usize::from(tree.jobs.len() > before);
+                }
+            }
         }
     }
 

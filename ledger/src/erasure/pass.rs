@@ -16,7 +16,7 @@ use super::{
 use crate::{
     cache::{CacheCommand, CacheEntry, CacheKey, EXPIRED_ENTRIES_MAX},
     command::{Command, DefinitionCommand},
-    cost::{CostBy, Day, SumKey},
+    cost::{CostBy, Day, SumKey, SumRecord},
     defect::Defect,
     files::{EXPIRED_SETS_MAX, FilesCommand, FilesDigest, Needs, OutputRecord},
     history::{ArchiveHead, End},
@@ -75,12 +75,13 @@ impl Preview {
         let states = others.steps.iter().filter(|step| matches!(step, ErasureStep::RemoveState { .. })).count();
         let used: BTreeSet<&Key> = trees.iter().flat_map(|tree| &tree.states).collect();
         let kept = used.into_iter().filter(|key| !others.keys.contains(*key) && has_state(tables, key));
+        let keyed = others.entries.iter().filter(|(_, reader)| reader.is_none()).count();
         let counts = ErasureCounts {
-            jobs: to_u64(trees.len()),
+            jobs: to_u64(trees.iter().map(|tree| 1 + tree.recipients).sum()),
             live_jobs: to_u64(trees.iter().filter(|tree| tree.is_live).count()),
-            steps: to_u64(trees.iter().map(|tree| tree.jobs.len() - 1).sum()),
+            steps: to_u64(trees.iter().map(|tree| tree.jobs.len() - 1 - tree.recipients).sum()),
             cached_results: to_u64(others.cached.len()),
-            events: to_u64(others.entries.iter().filter(|(_, reader)| reader.is_none()).count()),
+            events: to_u64(keyed + published_events(tables, team, subject, &trees).len()),
             states: to_u64(states),
             file_names: to_u64(others.steps.len() - states),
             file_sets: to_u64(others.sets.len()),
@@ -124,6 +125,12 @@ impl Pass {
         // What has the key itself comes last, because a live call would write its state again.
         let has_no_jobs = ready.is_empty() && waiting.is_empty();
         if ready.is_empty() && !has_no_jobs {
+            return Some(pass);
+        }
+        // R215: a job can get such an event until it is erased. The next pass finds that job, because the publisher is still there.
+        let events = published_events(tables, team, &subject, &ready);
+        if !events.is_empty() {
+            events.chunks(EXPIRED_KEPT_MAX).for_each(|events| pass.push(ErasureStep::EraseEvents(events.to_vec())));
             return Some(pass);
         }
         pass.push_all(tables, team, Others::find(tables, team, &subject, &ready, has_no_jobs, now));
@@ -222,6 +229,7 @@ impl Others {
             }
         });
         others.find_sums(tables, team, trees, (label, key), Day::at(now.0));
+        others.find_service_sums(tables, team, &jobs, (label, key), Day::at(now.0));
         if let Some(key) = key {
             others.find_by_key(tables, team, key);
         }
@@ -239,8 +247,9 @@ impl Others {
     ) {
         let oldest = Day(today.0.saturating_sub(COST_DAYS_KEPT + 1));
         let mut add = |first: Day, by: &CostBy, value: &str| {
-            let sum = SumKey::of(today, team, by, value);
-            let sums = first.max(oldest).to(today).map(|day| SumKey { day, ..sum });
+            let unreported = matches!(by, CostBy::Label(_)).then(|| SumKey::unreported(today, team, by, value));
+            let kinds = [SumKey::of(today, team, by, value)].into_iter().chain(unreported);
+            let sums = kinds.flat_map(|sum| first.max(oldest).to(today).map(move |day| SumKey { day, ..sum }));
             self.sums.extend(sums.filter(|sum| records.read(&tables::cost_sum(*sum)).is_some()));
         };
         label.into_iter().for_each(|(name, value)| add(oldest, &CostBy::Label(name.clone()), value));
@@ -250,6 +259,33 @@ impl Others {
             if records.read(&tables::spending(*job)).is_some() {
                 add(Day(Day::at(job.time_ms()).0.saturating_sub(1)), &CostBy::Job, &job.to_string());
             }
+        }
+    }
+
+    /// R216: the sums of paid services on which only the erased jobs, or only jobs with the label or the key, have spent.
+    fn find_service_sums(
+        &mut self,
+        tables: &impl Tables,
+        team: TeamId,
+        jobs: &BTreeSet<JobId>,
+        (label, key): (Option<&(String, String)>, Option<&str>),
+        today: Day,
+    ) {
+        let of_label = label.map(|(name, value)| SumKey::of(today, team, &CostBy::Label(name.clone()), value));
+        let of_key = key.map(|key| SumKey::of(today, team, &CostBy::Key, key));
+        let is_gone = |job: &JobId| jobs.contains(job) || tables.read(&tables::spec(*job)).is_none();
+        for day in Day(today.0.saturating_sub(COST_DAYS_KEPT + 1)).to(today) {
+            let shared = SumKey::shared(day, team, &CostBy::Model);
+            let first = tables::cost_sum(shared);
+            visit(tables, &first[..first.len() - shared.value.len()], |stored, sum: SumRecord| {
+                let Some(spenders) = sum.spenders else { return };
+                let mut own = of_label.into_iter().chain(of_key);
+                let is_own = own.any(|own| spenders.common.contains(&SumKey { day, ..own }));
+                let is_of_jobs = spenders.has_all_jobs()
+                    && spenders.jobs.iter().any(|job| jobs.contains(job))
+                    && spenders.jobs.iter().all(is_gone);
+                self.sums.extend(tables::of_cost_sum(stored).filter(|_| is_own || is_of_jobs));
+            });
         }
     }
 
@@ -276,6 +312,21 @@ impl Others {
             self.keys.insert(name);
         }
     }
+}
+
+/// The kept events that a customer's jobs have published, and that still have their inputs. Those with its key are removed whole.
+fn published_events(tables: &impl Tables, team: TeamId, subject: &Subject, trees: &[Tree]) -> Vec<u64> {
+    let Subject::Customer { key, .. } = subject else { return Vec::new() };
+    let jobs: BTreeSet<JobId> = trees.iter().flat_map(|tree| tree.jobs.iter().copied()).collect();
+    let mut numbers = Vec::new();
+    visit(tables, &tables::kept_entries(team), |_, entry: KeptEntry| {
+        let KeptEntry::Event(event) = entry else { return };
+        let has_key = key.is_some() && event.topic.key == *key;
+        if !event.is_erased && !has_key && event.publisher.is_some_and(|job| jobs.contains(&job.whole())) {
+            numbers.push(event.number);
+        }
+    });
+    numbers
 }
 
 fn has_state(records: &impl Records, key: &[u8]) -> bool {

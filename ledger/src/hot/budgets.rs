@@ -1,6 +1,7 @@
 //! Budgets, and the jobs that wait for them. What is spent is only in the tables.
 
 use std::collections::{BTreeMap, BTreeSet, btree_set};
+use std::ops::Bound;
 
 use crate::{
     cost::{BudgetId, BudgetRecord, BudgetScope, Money, OpenCharge, Period},
@@ -34,6 +35,11 @@ impl Budgets {
         self.records.get(id)
     }
 
+    /// R234: the budget of each value of a label, if it applies to this value, which has none of its own.
+    pub(crate) fn inherited(&self, id: &BudgetId) -> Option<&BudgetRecord> {
+        self.find(&id.to_each()?).filter(|_| self.find(id).is_none())
+    }
+
     pub(crate) fn all(&self) -> impl Iterator<Item = &BudgetRecord> {
         self.records.values()
     }
@@ -61,6 +67,25 @@ impl Budgets {
 
     pub(crate) fn awaited(&self) -> impl Iterator<Item = (&BudgetId, usize)> {
         self.waiters.iter().map(|(id, waiters)| (id, waiters.len()))
+    }
+
+    /// If `each` is for each value of a label: the budgets of single values for which jobs wait, after the given one.
+    pub(crate) fn awaited_values(&self, each: &BudgetId, after: Option<&BudgetId>) -> impl Iterator<Item = &BudgetId> {
+        let name = match &each.scope {
+            BudgetScope::Label { name, .. } if each.scope.is_each() => Some(name.clone()),
+            _ => None,
+        };
+        let lowest = |name| BudgetId {
+            team: each.team,
+            scope: BudgetScope::Label { name, value: String::new() },
+            period: Period::Day,
+        };
+        let start = name.map(|name| after.cloned().map_or_else(|| Bound::Included(lowest(name)), Bound::Excluded));
+        let ids =
+            start.into_iter().flat_map(move |start| self.waiters.range((start, Bound::Unbounded)).map(|(id, _)| id));
+        let of_label =
+            ids.take_while(move |id| id.team == each.team && id.scope.to_each().as_ref() == Some(&each.scope));
+        of_label.filter(move |id| id.period == each.period && !id.scope.is_each())
     }
 
     /// Indexes a live job, if it waits for a budget.

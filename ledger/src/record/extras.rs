@@ -86,6 +86,9 @@ pub struct JobExtras {
     /// The generation of the last restore after which a person has let it run (R154).
     #[serde(default)]
     pub settled_in: u16,
+    /// Set if it is a trial, or a run of one (R235).
+    #[serde(default)]
+    pub trial: Option<crate::trial::TrialRole>,
 }
 
 impl JobExtras {

@@ -338,10 +338,8 @@ impl DefinitionRefusal {
             }
             Self::StepIsUnknown { steps } => error(ErrorCode::NotFound, "the run has no step with this name")
                 .hint(format!("Its steps are {}.", steps.join(", "))),
-            Self::RunWasRetried { by } => {
-                error(ErrorCode::InvalidRequest, &format!("the run was retried already, as {by}"))
-                    .hint(format!("Continue from there: quorla job retry {}", by.short()))
-            }
+            Self::RunWasRetried { by } => error(ErrorCode::InvalidRequest, &format!("it was retried already, as {by}"))
+                .hint(format!("If that one fails too, continue from there: quorla job retry {}", by.short())),
             Self::StepHasRun { step } => {
                 error(ErrorCode::InvalidRequest, &format!("the step {step} has `restart = never`, and has run already"))
                     .hint(format!("If it is safe to run it again, name it: quorla job retry JOB --from {step}"))
@@ -605,8 +603,8 @@ impl ServiceRefusal {
             Self::IsOnEveryNode => error(ErrorCode::InvalidRequest, "the service has one instance on every node")
                 .hint("Change its constraints, or stop it: quorla definition pause NAME"),
             Self::NoGoodVersion => {
-                error(ErrorCode::NotFound, "no other version of the service has been deployed with success")
-                    .hint("Name a version: quorla definition rollback NAME --to VERSION")
+                error(ErrorCode::NotFound, "the service has no earlier good version, or is being rolled back")
+                    .hint("Name a version: quorla definition rollback NAME VERSION")
             }
             Self::HasNoRuns => {
                 error(ErrorCode::InvalidRequest, "the definition is a service, which has instances and no runs")

@@ -29,7 +29,7 @@ pub enum Rejection {
     DiskIsLow,
     /// The files of the job are on another node.
     OtherFiles,
-    /// It can neither give each team a user nor make a sandbox, so it takes only jobs of `default` (R77).
+    /// It can't keep teams apart, so it takes only jobs of `default` (R77).
     TeamsAreNotSeparated,
     /// The team of the job is bound to other nodes.
     TeamIsBound {

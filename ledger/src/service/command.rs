@@ -170,7 +170,7 @@ pub enum ServiceRefusal {
     CountIsTooHigh,
     /// The service has one instance on every node, so it has no number.
     IsOnEveryNode,
-    /// No other version of it has been deployed with success.
+    /// It has no earlier good version, or is being rolled back.
     NoGoodVersion,
     /// A service has no runs.
     HasNoRuns,

@@ -30,6 +30,13 @@ impl Demand {
 }
 
 impl Template {
+    /// Whether one of its jobs has a sandbox with the weaker defaults of version 0.4 (R206).
+    #[must_use]
+    pub fn has_old_sandbox(&self) -> bool {
+        let mut specs = [&self.spec].into_iter().chain(self.plan.iter().map(|step| &step.spec));
+        specs.any(|spec| spec.program.options.has_old_sandbox())
+    }
+
     /// The sets that are pinned when it is applied: the images of its jobs, and the files of a service.
     pub fn sets_to_pin(&self) -> impl Iterator<Item = FilesRef> + '_ {
         let specs = [&self.spec].into_iter().chain(self.plan.iter().map(|step| &step.spec));

@@ -173,10 +173,8 @@ fn a_skipped_job_is_retried_only_once_the_job_that_it_waits_for_has_been() {
     let third_build = world.retried(second_build);
     world.end(third_build, Exit::Code(0));
     world.fire_all();
-    for skipped in [deploy, second_deploy] {
-        let again = world.retried(skipped);
-        world.end(again, Exit::Code(0));
-    }
+    let third_deploy = world.retried(second_deploy);
+    world.end(third_deploy, Exit::Code(0));
     world.expire_ended(|_| true);
     assert_eq!(world.count(Table::Retries), 0);
 }

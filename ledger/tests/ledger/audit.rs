@@ -92,7 +92,9 @@ fn decisions_get_one_row_each_with_the_name_that_outlives_the_token() {
     world.define(template("nightly", None));
     let request = world.request();
     let change = DefinitionChange::Remove;
-    world.run(DefinitionCommand::Change { request, name: "nightly".into(), change, first_due: None }.into());
+    world.run(
+        DefinitionCommand::Change { request, name: "nightly".into(), change, first_due: None, if_version: None }.into(),
+    );
     let (node, _) = world.register(1, slots(1));
     world.drain(node, true);
     world.run(AuditCommand::RevokeToken { by: ALICE, token: TokenId(ALICE.0) }.into());

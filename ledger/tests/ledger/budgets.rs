@@ -1,5 +1,6 @@
 //! Budgets (R90): what they count, who may change them, their event, and the jobs that wait for them.
 
+use quorla_api::limits::COST_LABELS_MAX;
 use quorla_ledger::{
     command::{Command, CreateToken, Request, StepKind, Submit},
     cost::{
@@ -16,11 +17,11 @@ use quorla_ledger::{
     team::TeamCommand,
     token::TokenRole,
     units::Millis,
-    version::SKIPS_ARE_NO_PROGRESS,
+    version::{BUDGETS_FOR_EACH, SKIPS_ARE_NO_PROGRESS},
 };
 
 use crate::{
-    build::{ALICE, BOB, call, plain, slots},
+    build::{ALICE, BOB, call, labels, plain, slots},
     costs::{DAY_MS, DONE, charge_of, money, of_customer, used},
     definitions::reader,
     principals::token,
@@ -29,7 +30,11 @@ use crate::{
 };
 
 pub(crate) fn acme() -> BudgetScope {
-    BudgetScope::Label { name: "customer".into(), value: "acme".into() }
+    customer("acme")
+}
+
+fn customer(value: &str) -> BudgetScope {
+    BudgetScope::Label { name: "customer".into(), value: value.into() }
 }
 
 fn with_budget(budget: &str, spec: JobSpec) -> JobSpec {
@@ -337,4 +342,67 @@ fn a_team_has_its_own_budgets_and_cannot_change_those_of_the_cluster() {
     assert_eq!(world.run(removal.into()), Reply::Team(team));
     world.run(TeamCommand::Sweep { team, keys: Vec::new() }.into());
     assert_eq!(world.count(Table::Budgets), 0);
+}
+
+#[test]
+fn each_value_of_a_label_gets_the_budget_and_its_warning_unless_it_has_its_own() {
+    let (mut world, ..) = World::with_node(4);
+    world.use_version(BUDGETS_FOR_EACH);
+    world.set_budget(customer("*"), "5/day");
+    world.set_budget(customer("*"), "8/month");
+    world.set_budget(acme(), "100/day");
+    for name in ["beta", "zeta"] {
+        let job = world.running(of_customer(name));
+        assert_eq!([world.spend(job, "4"), world.spend(job, "1")], [DONE; 2]);
+        let met = met(world.spend(job, "1"));
+        assert_eq!((met.scope, met.spent, met.budget.period), (customer(name), money("5"), Period::Day));
+    }
+    let warned: Vec<BudgetScope> = world.warnings().into_iter().map(|warning| warning.scope).collect();
+    assert_eq!(warned, ["beta", "zeta"].map(customer));
+
+    let job = world.running(of_customer("acme"));
+    assert_eq!(world.spend(job, "8"), DONE);
+    assert_eq!(met(world.spend(job, "1")).budget.period, Period::Month);
+    let without_label = world.running(plain());
+    assert_eq!(world.spend(without_label, "100"), DONE);
+}
+
+#[test]
+fn a_budget_for_each_value_is_exact_beyond_the_sums_of_reports() {
+    let (mut world, ..) = World::with_node(4);
+    world.use_version(BUDGETS_FOR_EACH);
+    world.set_budget(customer("*"), "5/day");
+    // These use up the labels that get sums today.
+    let names: Vec<String> = (0..COST_LABELS_MAX).map(|number| format!("a{number}")).collect();
+    for names in names.chunks(COST_LABELS_MAX / 2) {
+        let pairs: Vec<(&str, &str)> = names.iter().map(|name| (name.as_str(), "x")).collect();
+        let filler = world.running(JobSpec { labels: labels(&pairs), ..plain() });
+        assert_eq!(world.spend(filler, "1"), DONE);
+    }
+    let [job, other] = ["acme", "zeta"].map(|name| world.running(of_customer(name)));
+    let open = world.charge(job, "5");
+    world.refund(open, used("4"));
+    assert_eq!((world.spend(other, "3"), world.warnings().len()), (DONE, 1));
+    assert_eq!(met(world.spend(job, "2")).spent, money("4"));
+
+    world.set_budget(acme(), "6/day");
+    assert_eq!(world.spend(job, "2"), DONE);
+    assert_eq!(met(world.spend(job, "1")).spent, money("6"), "its own budget counts what it has spent before");
+}
+
+#[test]
+fn raising_the_budget_of_each_value_resumes_the_jobs_that_then_fit() {
+    let (mut world, ..) = World::with_node(4);
+    world.use_version(BUDGETS_FOR_EACH);
+    world.set_budget(customer("*"), "0/day:wait");
+    // More values than one command passes on. The last one needs too much.
+    for number in 0..=130 {
+        let job = world.running(of_customer(&format!("c{number}")));
+        assert!(met(world.spend(job, if number < 130 { "1" } else { "3" })).waits);
+        world.end(job, Exit::Signal(9));
+    }
+    world.set_budget(customer("*"), "2/day:wait");
+    world.resume_all();
+    let awaited: Vec<BudgetScope> = world.ledger.awaited_budgets().map(|(id, _)| id.scope.clone()).collect();
+    assert_eq!(awaited, [customer("c130")]);
 }

@@ -72,7 +72,7 @@ impl World {
     fn change_definition(&mut self, name: &str, change: DefinitionChange, due: Option<u64>) -> Reply {
         let first_due = due.map(|at| FirstDue { schedule: each_second(), at: Some(Millis(at)) });
         let request = self.request();
-        self.run(DefinitionCommand::Change { request, name: name.into(), change, first_due }.into())
+        self.run(DefinitionCommand::Change { request, name: name.into(), change, first_due, if_version: None }.into())
     }
 
     pub(crate) fn publication(&mut self, from: Option<JobId>) -> Command {

@@ -4,7 +4,7 @@ use quorla_ledger::{
     Defect, Records as _, Tables as _,
     audit::AuditRow,
     command::{AdmitStorage, COMMAND_VERSION, Command},
-    cost::{CostBy, SumKey, SumRecord},
+    cost::{CostBy, Expense, SumKey, SumRecord},
     erasure::{
         self, BeginErasure, ERASURES_KEPT, ErasureCommand, ErasureCounts, ErasureRecord, Pass, Preview, REMOVING_MAX,
         Subject,
@@ -123,6 +123,42 @@ fn costs_stay_without_the_label_and_one_audit_row_has_only_numbers() {
 }
 
 #[test]
+fn the_name_of_a_paid_service_is_erased_unless_others_have_paid_for_it_too() {
+    let mut world = world();
+    let mut paying = |customer: &str, services: &[&str]| {
+        let job = world.running(of_customer(customer));
+        for service in services {
+            let expense = world.expense(job, Expense::new(money("1"), *service));
+            world.run(expense);
+        }
+        world.end(job, Exit::Code(0));
+        job
+    };
+    let expired = paying("acme", &["search", "call-ann"]);
+    let [first, second] = [(); 2].map(|()| paying("zinc", &["search", "call-bob"]));
+    paying("zinc", &["search"]);
+    world.run(Command::ExpireJobs { jobs: vec![expired] });
+    world.erase(acme());
+    world.erase(Subject::Jobs(vec![first]));
+    assert_eq!(["call-ann", "call-bob"].map(|text| world.has_text(text)), [false, true]);
+    world.erase(Subject::Jobs(vec![second]));
+    assert_eq!(["search", "call-bob"].map(|text| world.has_text(text)), [true, false]);
+    let other = tables::cost_sum(SumKey::shared(world.today(), TeamId::DEFAULT, &CostBy::Model));
+    assert_eq!(decode::<SumRecord>(&world.tables.read(&other).unwrap()).cost.amount, money("3"));
+}
+
+#[test]
+fn the_run_that_a_failure_has_started_belongs_to_the_failed_job() {
+    let mut world = world();
+    world.define(crate::definitions::reader("alert", "quorla.job.failed"));
+    let job = world.running(JobSpec { name: "bill-acme".into(), ..of_customer("acme") });
+    world.end(job, Exit::Code(1));
+    world.deliver_cluster_events();
+    let counts = world.preview(&acme());
+    assert_eq!((counts.jobs, counts.steps), (2, 0));
+}
+
+#[test]
 fn only_sets_that_nothing_else_needs_are_removed_and_not_during_a_backup() {
     let mut world = world();
     let [own, shared, unused] = [1, 2, 3].map(|number| FilesDigest([number; 32]));
@@ -139,7 +175,7 @@ fn only_sets_that_nothing_else_needs_are_removed_and_not_during_a_backup() {
 }
 
 #[test]
-fn a_job_whose_files_a_live_job_gets_is_erased_after_that_one() {
+fn a_job_that_gets_the_files_of_a_customer_is_erased_after_its_end() {
     let mut world = world();
     let [named, other] = [(); 2].map(|()| world.succeeded(of_customer("acme")));
     let user = world.running(with_files(plain(), &[FilesRef::SavedBy(named)]));
@@ -148,7 +184,7 @@ fn a_job_whose_files_a_live_job_gets_is_erased_after_that_one() {
     assert!(world.find(named).is_some() && world.find(other).is_none());
     world.end(user, Exit::Code(0));
     assert!(world.advance_erasure(erasure.id).removed.is_some());
-    assert!(world.find(named).is_none() && world.find(user).is_some());
+    assert!(world.find(named).is_none() && world.find(user).is_none());
 }
 
 #[test]

@@ -27,6 +27,7 @@ mod promises;
 mod records;
 mod replies;
 mod reruns;
+mod revocations;
 mod secrets;
 mod services;
 mod shared_inputs;

@@ -98,7 +98,9 @@ impl ServiceWorld {
 
     fn change(&mut self, change: DefinitionChange) -> Reply {
         let request = self.request();
-        let reply = self.run(DefinitionCommand::Change { request, name: "web".into(), change, first_due: None }.into());
+        let reply = self.run(
+            DefinitionCommand::Change { request, name: "web".into(), change, first_due: None, if_version: None }.into(),
+        );
         self.settle();
         reply
     }

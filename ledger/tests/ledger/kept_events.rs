@@ -16,18 +16,19 @@ use quorla_ledger::{
     },
     outcome::Exit,
     question::Question,
-    record::JobState,
+    record::{JobRecord, JobState},
     reply::{Refusal, Reply},
     spec::JobSpec,
     step::Requester,
     tables::{self, Table},
     token::{TokenLimits, TokenRole},
     units::Millis,
-    version::{EVENT_RUNS_COUNTED, KEPT_EVENTS, SEEN_IS_FINAL},
+    version::{DATA_FOLLOWED, EVENT_RUNS_COUNTED, KEPT_EVENTS, SEEN_IS_FINAL},
 };
 
 use crate::{
     build::{BOB, plain},
+    costs::of_customer,
     definitions::{reader, template},
     principals::token,
     world::World,
@@ -341,6 +342,63 @@ fn an_erasure_finds_the_replayed_and_retried_runs_of_an_event_that_has_expired()
     assert_eq!((erasure.counts.jobs, erasure.removed.is_some()), (2, true));
     assert_eq!([runs[0], retry, runs[1]].map(|run| world.find(run).is_some()), [false, false, true]);
     assert!(!world.has_text("acme"));
+}
+
+#[test]
+fn an_erasure_follows_an_event_into_continuations_also_if_its_receiver_has_expired() {
+    for expires in [false, true] {
+        let mut world = World::with_events(1);
+        let mut chain = vec![world.running(plain())];
+        world.pay("acme", "1");
+        for link in 0..3 {
+            let job = chain[link];
+            if link == 1 {
+                world.receive(job, "a", "acme");
+            }
+            let mut report = world.report(job, Exit::Code(0));
+            report.end.continues = true;
+            world.run(Command::EndAttempt(report));
+            world.fire_all();
+            world.plan_all();
+            chain.push(world.job(job).flow().unwrap().continued_as.unwrap());
+        }
+        world.end(chain[3], Exit::Code(0));
+        if expires {
+            world.run(Command::ExpireJobs { jobs: vec![chain[1]] });
+        }
+        world.pass(60_000);
+        let erasure = world.erase(Subject::Customer { label: None, key: Some("acme".into()), cancels: false });
+        assert!(erasure.removed.is_some());
+        let kept: Vec<bool> = chain.iter().map(|job| world.find(*job).is_some()).collect();
+        assert_eq!(kept, [true, false, false, false], "expires: {expires}");
+    }
+}
+
+#[test]
+fn an_erasure_follows_the_events_that_its_jobs_have_published() {
+    let mut world = World::with_events(4).at_version(DATA_FOLLOWED);
+    world.define(reader("mail", "paid"));
+    let [publisher, receiver, late] = [of_customer("acme"), plain(), plain()].map(|spec| world.running(spec));
+    let request = world.request();
+    let key = Some("A".to_owned());
+    let publish =
+        Publish { request, event: "paid".into(), input: "Ann Smith".into(), from: Some(publisher), seed: 0, key };
+    world.run(DefinitionCommand::Publish(publish).into());
+    world.plan_all();
+    world.receive(receiver, "a", "A");
+    let run = world.all::<JobRecord>(Table::Live).iter().find(|job| job.origin().is_some()).unwrap().id;
+    for job in [publisher, receiver, run] {
+        world.end(job, Exit::Code(0));
+    }
+    world.pass(60_000);
+    let label = Some(("customer".into(), "acme".into()));
+    let erasure = world.erase(Subject::Customer { label, key: None, cancels: false });
+    assert_eq!((erasure.counts.jobs, erasure.counts.events, erasure.removed.is_some()), (3, 1, true));
+    assert!(!world.has_text("Ann Smith"));
+    world.pay("A", "2");
+    let step = world.receive(late, "a", "A");
+    assert_eq!(world.received(step).unwrap(), "2", "the erased event wakes no step");
+    world.check_whole();
 }
 
 #[test]

@@ -1,9 +1,10 @@
-//! What a retry continues (R152), and jobs with `restart = never` as tasks and after a restore (R154).
+//! What a retry continues (R152), that there is one (R224), and jobs with `restart = never` as tasks and after a restore (R154).
 
 use quorla_api::{DONE as HAS_RUN, NOT_DONE, RetryOptions};
 use quorla_ledger::{
     command::{BeginGeneration, Command, DefinitionCommand, Publish, Request, RetryFrom, StepKind},
     cost::CostOutcome,
+    definition::DefinitionRefusal,
     ids::{JobId, NodeKey, StorageId},
     limits::DEDUP_WINDOW,
     outcome::Exit,
@@ -11,7 +12,7 @@ use quorla_ledger::{
     reply::{Refusal, Reply},
     spec::{JobSpec, Restart},
     units::Millis,
-    version::{NEVER_ALWAYS_ASKS, RETRIES_CONTINUE},
+    version::{NEVER_ALWAYS_ASKS, RETRIED_ONCE, RETRIES_CONTINUE},
 };
 
 use crate::{
@@ -63,6 +64,22 @@ fn a_run_gets_another_input_only_from_its_first_step_that_takes_it() {
 }
 
 #[test]
+fn a_job_that_has_not_succeeded_is_retried_once() {
+    for (version, code, is_refused) in [(RETRIED_ONCE, 1, true), (RETRIED_ONCE, 0, false), (RETRIED_ONCE - 1, 1, false)]
+    {
+        let mut world = World::with_node(9).0.at_version(version);
+        let job = world.running(plain());
+        world.end(job, Exit::Code(code));
+        let by = world.retried(job);
+        let refusal = Reply::Refused(DefinitionRefusal::RunWasRetried { by }.into());
+        assert_eq!(world.retry_job(job) == refusal, is_refused, "while its retry runs");
+        world.end(by, Exit::Code(1));
+        assert_eq!(world.retry_job(job) == refusal, is_refused, "after its retry has failed");
+        world.retried(by);
+    }
+}
+
+#[test]
 fn all_retries_share_one_budget_until_a_person_raises_it() {
     let mut world = World::with_node(9).0.at_version(RETRIES_CONTINUE);
     let is_met = |reply: Reply| matches!(reply, Reply::Cost(CostOutcome::Met(_)));
@@ -72,8 +89,8 @@ fn all_retries_share_one_budget_until_a_person_raises_it() {
     let second = world.retried(job);
     assert_eq!(world.spend(second, "0.2"), DONE);
     world.end(second, Exit::Code(1));
-    let third = world.retried(job);
-    assert!(is_met(world.spend(third, "0.2")), "also if the first job is retried again");
+    let third = world.retried(second);
+    assert!(is_met(world.spend(third, "0.2")));
     world.end(third, Exit::Code(1));
     let options = RetryOptions { budget: Some("0.7".parse().unwrap()), ..RetryOptions::default() };
     let raised = RetryFrom { options, ..RetryFrom::new(world.request(), third, 0) };

@@ -50,7 +50,7 @@ impl World {
     fn change(&mut self, change: StateChange) -> Reply {
         let request = self.request();
         let [queue, function, key] = [ANN.queue, ANN.function, ANN.key].map(str::to_owned);
-        self.run(Command::ChangeState(ChangeState { request, queue, function, key, change }))
+        self.run(Command::ChangeState(ChangeState { request, queue, function, key, change, if_version: None }))
     }
 }
 
@@ -95,6 +95,30 @@ fn result_and_state_share_one_limit() {
             assert_eq!(kept.len(), result);
         }
     }
+}
+
+#[test]
+fn a_reset_that_names_its_version_takes_effect_once() {
+    let mut world = World::with_chat();
+    let job = world.running(chat());
+    world.answer_call(job, Exit::Code(0), 0, b"one");
+    let reset = |request| {
+        let [queue, function, key] = [ANN.queue, ANN.function, ANN.key].map(str::to_owned);
+        Command::ChangeState(ChangeState {
+            request,
+            queue,
+            function,
+            key,
+            change: StateChange::Reset,
+            if_version: Some(1),
+        })
+    };
+    let first = reset(world.request());
+    assert_eq!(world.run(first.clone()), Reply::StateChanged);
+    assert_eq!(world.run(first), Reply::StateChanged, "a repetition");
+    let second = reset(world.request());
+    assert!(matches!(world.run(second), Reply::Refused(Refusal::SpecIsInvalid(_))));
+    assert_eq!(world.change(StateChange::Rollback { to: 1 }), Reply::StateChanged, "the earlier version is kept");
 }
 
 #[test]

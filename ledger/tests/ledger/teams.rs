@@ -1,6 +1,9 @@
 //! Teams: each has its own names, none reaches the jobs of another, and a removed one leaves nothing behind (R76, R77).
 
-use quorla_api::{FunctionDescription, MODEL_FUNCTION, limits::TEAMS_LABEL};
+use quorla_api::{
+    FunctionDescription, MODEL_FUNCTION,
+    limits::{ONE_TEAM_LABEL, SANDBOX_LABEL, TEAMS_LABEL},
+};
 use quorla_ledger::{
     Tables as _,
     audit::{AuditCommand, AuditRow},
@@ -207,6 +210,18 @@ fn a_worker_gets_only_the_calls_of_its_team_but_that_for_models_gets_all() {
 }
 
 #[test]
+fn a_node_with_sandboxes_takes_no_team_if_it_says_that_it_serves_one() {
+    let mut world = founded();
+    world.use_version(quorla_ledger::version::NODES_OF_ONE_TEAM);
+    world.create_team("red");
+    let node = world.add_node(1, 4, &[(SANDBOX_LABEL, "bubblewrap"), (ONE_TEAM_LABEL, "default")]);
+    let job = world.of(RED).queued(plain());
+    let rejections = vec![(node, Rejection::TeamsAreNotSeparated)];
+    assert_eq!(world.ledger.why_waiting(job, &world.tables), Some(WaitReason::Place(rejections)));
+    world.of(TeamId::DEFAULT).running(plain());
+}
+
+#[test]
 fn a_team_runs_only_on_nodes_that_separate_teams_and_that_it_is_bound_to() {
     let mut world = founded();
     world.create_team("red");
@@ -273,6 +288,38 @@ fn the_list_of_a_team_bounds_its_sandboxes_and_no_other_jobs() {
     let wider = sandboxed(Network::Cluster, &["x.a.example", "b.example"]);
     assert_eq!(world.refused_job(wider.clone()), TeamRefusal::HostIsNotAllowed(host("b.example")).into());
     world.of(BLUE).queued(wider);
+}
+
+#[test]
+fn an_untrusted_sandbox_gets_the_network_cluster_or_the_list_of_its_team() {
+    use quorla_api::{AllowedHost, Isolation, Network};
+
+    let sandboxed = |isolation, network| {
+        spec(|spec| {
+            spec.require_sandbox().unwrap();
+            spec.program.options.isolation = isolation;
+            spec.program.options.network = network;
+        })
+    };
+    let list: Vec<AllowedHost> = vec!["a.example".parse().unwrap()];
+    let mut world = World::with_teams(4);
+    world.set_team(RED, TeamSetting::Network(Some(list.clone())));
+    for (team, isolation, expected) in [
+        (BLUE, None, (Network::Host, Vec::new())),
+        (BLUE, Some(Isolation::Trusted), (Network::Host, Vec::new())),
+        (BLUE, Some(Isolation::UntrustedOnHost), (Network::Host, Vec::new())),
+        (BLUE, Some(Isolation::Untrusted), (Network::Cluster, Vec::new())),
+        (RED, Some(Isolation::Untrusted), (Network::Cluster, list.clone())),
+        (RED, Some(Isolation::UntrustedOnHost), (Network::Cluster, list)),
+    ] {
+        let job = world.of(team).submit(sandboxed(isolation, Network::Host));
+        let stored = quorla_ledger::Records::read(&world.tables, &quorla_ledger::tables::spec(job)).unwrap();
+        let options = quorla_ledger::files::decode::<JobSpec>(&stored).program.options;
+        assert_eq!((options.network, options.hosts), expected, "{isolation:?}");
+    }
+    let public = sandboxed(Some(Isolation::Untrusted), Network::Public);
+    assert!(matches!(world.of(RED).refused_job(public.clone()), Refusal::SpecIsInvalid(_)));
+    world.of(BLUE).submit(public);
 }
 
 #[test]

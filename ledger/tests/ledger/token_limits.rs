@@ -74,7 +74,14 @@ impl World {
     }
 
     fn change_of(&mut self, name: &str, change: DefinitionChange) -> Command {
-        DefinitionCommand::Change { request: self.request(), name: name.into(), change, first_due: None }.into()
+        DefinitionCommand::Change {
+            request: self.request(),
+            name: name.into(),
+            change,
+            first_due: None,
+            if_version: None,
+        }
+        .into()
     }
 
     fn refuse_submit(&mut self, spec: JobSpec) -> Refusal {
@@ -95,6 +102,7 @@ impl World {
             function: name.clone(),
             key: "k".into(),
             change: StateChange::Reset,
+            if_version: None,
         };
         let retry = RetryFrom::new(self.request(), running, 0);
         vec![

@@ -5,10 +5,11 @@ use proptest::{
     prelude::{ProptestConfig, prop_assert, proptest},
 };
 use quorla_ledger::{
+    audit::AuditCommand,
     check_stateless, codec,
     command::{Command, CreateToken, DrainOrder, FoundCluster, RedeemToken, RevokeKey},
     ids::{ClusterId, KeyId, NodeKey, StorageId, TeamId, TokenId},
-    limits::{EXPIRED_RECORDS_MAX, Limit, TOKENS_MAX},
+    limits::{EXPIRED_RECORDS_MAX, Limit, TOKEN_LOGINS_MAX, TOKENS_MAX},
     reply::{Refusal, Reply},
     tables::Table,
     token::{ADMIN, JoinedNode, Token, TokenRole},
@@ -43,6 +44,23 @@ fn created(role: TokenRole) -> World {
     let mut world = World::new();
     assert_eq!(world.run(Command::CreateToken(create(1, role))), Reply::TokenCreated);
     world
+}
+
+#[test]
+fn a_login_stands_for_its_token_until_it_is_closed_or_displaced_or_the_token_ends() {
+    let mut world = created(TokenRole::Viewer);
+    let token = TokenId([1; 32]);
+    let logins: Vec<TokenId> = (100..=200).take(TOKEN_LOGINS_MAX + 1).map(|number| TokenId([number; 32])).collect();
+    let valid =
+        |world: &World| logins.iter().filter(|login| world.ledger.trust().tokens().behind(**login) == token).count();
+    for &login in &logins {
+        assert_eq!(world.run(AuditCommand::ChangeLogin { token, login, is_open: true }.into()), Reply::Recorded);
+    }
+    assert_eq!((valid(&world), world.ledger.trust().tokens().behind(logins[0])), (TOKEN_LOGINS_MAX, logins[0]));
+    world.run(AuditCommand::ChangeLogin { token, login: logins[1], is_open: false }.into());
+    assert_eq!(valid(&world), TOKEN_LOGINS_MAX - 1);
+    world.run(Command::RevokeToken { token });
+    assert_eq!(valid(&world), 0);
 }
 
 fn redeem(token: u8, node: u8, name: &str) -> Command {

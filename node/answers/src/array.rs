@@ -4,6 +4,7 @@ pub(super) mod http;
 
 use quorla_api::{ErrorBody, ErrorCode, ItemsPut, JobQuery, PutItems, Reply, Restart, SubmitArray, TaskSet};
 use quorla_ledger::{
+    Ledger,
     command::{self, Command},
     reply,
 };
@@ -44,7 +45,7 @@ impl ArrayAnswers {
             let message = "submit an array: it can't have a `key`, or another `restart` than `on_failure`";
             return Err(ErrorBody::new(ErrorCode::InvalidRequest, message).hint("Submit each task as a job."));
         }
-        let spec = convert::spec(submit.job);
+        let spec = convert::new_spec(submit.job, self.ledger.inspect(Ledger::command_version));
         let running_max = submit.running_max;
         let mut command =
             Command::SubmitArray(command::SubmitArray { request, spec, tasks, running_max, seed: seed() });

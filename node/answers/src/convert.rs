@@ -11,11 +11,28 @@ use quorla_api::{self as client, text};
 use quorla_ledger::{
     spec::{Demand, JobSpec, Kill, Program, Resources},
     units::{Bytes, MilliCpu, Millis},
+    version::SANDBOXES_UNTRUSTED,
 };
 use quorla_node_base::abilities;
 use sha2::{Digest as _, Sha256};
 
-/// The ledger's specification of a client's job.
+/// The specification of a job that is no step, in a cluster that uses this version of commands.
+pub(crate) fn new_spec(job: client::JobRequest, version: u8) -> JobSpec {
+    let isolation = job.isolation();
+    spec_with(job, Some(isolation), version)
+}
+
+/// The same for a job with this isolation. R206: before version 5 nothing is added, so that the nodes can still go back.
+pub(crate) fn spec_with(job: client::JobRequest, isolation: Option<client::Isolation>, version: u8) -> JobSpec {
+    let is_marked = job.function.is_none() && version >= SANDBOXES_UNTRUSTED;
+    let names_code_on_node = is_marked && job.names_code_on_node();
+    let mut spec = spec(job);
+    spec.program.options.isolation = isolation.filter(|_| is_marked);
+    spec.program.options.names_code_on_node = names_code_on_node;
+    spec
+}
+
+/// The ledger's specification of a client's job, without what depends on the cluster's version.
 pub fn spec(mut job: client::JobRequest) -> JobSpec {
     let image_name = job.image.as_ref().and_then(|image| image.name()).map(ToString::to_string);
     // `night ` is the queue `night`, so that a pause of one holds for the other.
@@ -64,6 +81,7 @@ pub fn spec(mut job: client::JobRequest) -> JobSpec {
         unique: job.unique,
         context: job.context,
         shared_input: None,
+        trial: None,
         cache_ms: job.cache_ms,
         no_cache: job.no_cache,
         budget: job.budget,
@@ -115,6 +133,7 @@ pub fn shown_terms(spec: JobSpec) -> client::JobTerms {
         origin: _,
         explicit: _,
         shared_input: _,
+        trial: _,
         program,
         demand,
         retry,
@@ -199,6 +218,14 @@ const fn signal(signal: client::KillSignal) -> u8 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_sandbox_is_untrusted_only_once_the_cluster_uses_version_5() {
+        let job = || client::JobRequest::new(["sh", "/srv/s.sh"]).sandbox();
+        assert_eq!(new_spec(job(), SANDBOXES_UNTRUSTED - 1), spec(job()));
+        let options = new_spec(job(), SANDBOXES_UNTRUSTED).program.options;
+        assert!(options.is_untrusted() && options.names_code_on_node);
+    }
 
     #[test]
     fn different_questions_have_different_names() {

@@ -6,10 +6,11 @@ mod measure;
 mod report;
 
 use quorla_api::{
-    BudgetPage, BudgetScope, BudgetView, BudgetsQuery, CostReply, CostRequest, Day, ReadLevel, RemoveBudget, Reply,
-    SetBudget, Spend, Spent, limits::BUDGETS_LISTED_MAX,
+    BudgetPage, BudgetScope, BudgetView, BudgetsQuery, CostReply, CostRequest, Day, ErrorBody, ErrorCode, ReadLevel,
+    RemoveBudget, Reply, SetBudget, Spend, Spent, limits::BUDGETS_LISTED_MAX,
 };
 use quorla_ledger::{
+    Ledger,
     cost::{BudgetRecord, CostCommand, CostOutcome},
     ids::Fence,
     reply,
@@ -57,6 +58,11 @@ impl CostAnswers {
             CostRequest::SetBudget(SetBudget { request_id, scope: whose, budget, idempotency_key }) => {
                 let request = scope.request(request_id, idempotency_key);
                 let whose = trimmed(whose);
+                if whose.is_each() && !self.ledger.inspect(Ledger::has_budgets_for_each) {
+                    let message = format!("{attempt}: a budget for each value of a label needs a finished upgrade");
+                    let hint = "Upgrade all nodes, and run `quorla cluster upgrade finish`.";
+                    return Err(ErrorBody::new(ErrorCode::VersionUnsupported, message).hint(hint));
+                }
                 let command = CostCommand::SetBudget { request, scope: whose.clone(), budget };
                 self.change_budgets(scope, attempt, whose, command).await?
             }
@@ -112,21 +118,31 @@ impl CostAnswers {
         let applied_index = reading.applied_index();
         let whose = query.scope.map(trimmed);
         let page = self.ledger.look_with(self, move |answers| {
-            let mut records: Vec<BudgetRecord> = answers.ledger.inspect(|ledger| {
-                let wanted = |record: &&BudgetRecord| whose.as_ref().is_none_or(|whose| *whose == record.id.scope);
+            let mut records: Vec<(BudgetRecord, bool)> = answers.ledger.inspect(|ledger| {
+                // A scope is a name, and so is looked up in one team.
+                let wanted = |record: &&BudgetRecord| match &whose {
+                    Some(whose) => record.id.team == scope.team && *whose == record.id.scope,
+                    None => scope.sees(record.id.team),
+                };
                 let before = usize::try_from(query.from).unwrap_or(usize::MAX);
-                ledger.budgets(scope.team).filter(wanted).skip(before).take(BUDGETS_LISTED_MAX + 1).cloned().collect()
+                let own = ledger.all_budgets().filter(wanted).map(|record| (record, false));
+                let of_each =
+                    whose.as_ref().map(|whose| ledger.budgets_from_each(scope.team, whose)).unwrap_or_default();
+                let all = own.chain(of_each.iter().map(|record| (record, true)));
+                let listed = all.skip(before).take(BUDGETS_LISTED_MAX + 1);
+                listed.map(|(record, from_each)| (record.clone(), from_each)).collect()
             });
             let has_more = records.len() > BUDGETS_LISTED_MAX;
             records.truncate(BUDGETS_LISTED_MAX);
             let next = u32::try_from(records.len()).ok().filter(|_| has_more).map(|listed| query.from + listed);
-            let budgets = records.into_iter().map(|record| answers.budget_view(&reading, record));
+            let budgets =
+                records.into_iter().map(|(record, from_each)| answers.budget_view(&reading, record, from_each));
             budgets.collect::<Result<_, _>>().map(|budgets| BudgetPage { budgets, next })
         });
         Ok((applied_index, CostReply::Budgets(page.await?)))
     }
 
-    fn budget_view(&self, reading: &Reading, record: BudgetRecord) -> ApiResult<BudgetView> {
+    fn budget_view(&self, reading: &Reading, record: BudgetRecord, from_each: bool) -> ApiResult<BudgetView> {
         let today = Day::at(self.ledger.time().0);
         let tally = reading.tally(&record.id, today)?;
         let waiting = self.ledger.inspect(|ledger| ledger.budget_waiters(&record.id));
@@ -140,7 +156,9 @@ impl CostAnswers {
             fixed: record.is_fixed,
             set_by: name_of(&self.ledger, record.by),
             set_ms: record.at.0,
+            team: reading.team_name(record.id.team),
             scope: record.id.scope,
+            from_each,
         })
     }
 }

@@ -7,6 +7,7 @@ mod due;
 pub(super) mod health;
 pub(super) mod http;
 mod kept_events;
+mod pins;
 mod refuse;
 mod template;
 pub(super) mod view;
@@ -23,10 +24,10 @@ use quorla_calendar::Calendar;
 use quorla_ledger::{
     Ledger, check_stateless,
     command::{Command, DefinitionCommand, FirstDue, Publish, RetryFrom, StartOptions},
-    definition::{DefinitionOutcome, DefinitionRefusal},
+    definition::{DefinitionOutcome, DefinitionRefusal, Template},
     reply::{self, Refusal},
     units::Millis,
-    version::OVERLAYS_RECORDED,
+    version::{CHANGES_AS_SEEN, OVERLAYS_RECORDED, SANDBOXES_UNTRUSTED},
 };
 use quorla_node_http::front::Caller;
 use quorla_node_network::endpoint::ClientCredential;
@@ -48,6 +49,7 @@ use crate::{
     submit::{seed, submitted},
 };
 
+use pins::Pins;
 use warnings::DefinitionStatus;
 
 /// Answers requests about definitions and their runs.
@@ -102,27 +104,27 @@ impl DefinitionAnswers {
         scope: Scope,
         asked: ApplyDefinition,
     ) -> ApiResult<DefinitionReply> {
-        let ApplyDefinition { request_id, mut definition, dry_run, idempotency_key: key, if_version, drop_overlays } =
-            asked;
+        let ApplyDefinition { request_id, mut definition, dry_run, if_version, drop_overlays, .. } = asked;
         complete_and_check(attempt, &mut definition)?;
         let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
         self.check_overlays(&reading, &mut definition, drop_overlays)?;
+        let mut template = self.template_of(&mut definition);
         let name = &definition.name;
         let record = reading.definition(name)?.unwrap_or_default();
         let current = reading.definition_version(name, record.version)?;
-        let template = Box::new(template::template(&definition));
         for template in current.iter().map(|kept| &kept.template).chain([&*template]).filter(|_| dry_run) {
             let checked = self.ledger.inspect(|ledger| ledger.check_template(scope.principal, template));
             checked.map_err(|refusal| refusal.to_error(attempt))?;
         }
-        // An unchanged definition keeps its version, and with it its owner.
-        let pinned = template::pinned_sets(&reading, &template)?;
-        let is_same = |kept: &quorla_ledger::definition::Template| {
-            kept.definition == definition && kept.pinned_sets().eq(pinned.iter().copied())
-        };
-        let owner = current.as_ref().filter(|kept| is_same(&kept.template)).map(|kept| kept.by);
-        let is_other_code =
-            current.as_ref().is_some_and(|kept| template::is_other_code(&kept.template, &template, &pinned));
+        let sets = Pins::find(&reading, current.as_ref().map(|kept| &kept.template), &template, &asked.pins)?;
+        let pinned = sets.digests(&template);
+        // An unchanged definition keeps its version, and with it its owner, unless a revocation has paused it.
+        let is_revoked =
+            |by| record.on.is_some() && self.ledger.inspect(|ledger| ledger.pause_by_revocation(by).is_some());
+        let is_same = |kept: &Template| kept.definition == definition && kept.pinned_sets().eq(pinned.iter().copied());
+        let owner = current.as_ref().filter(|kept| is_same(&kept.template) && !is_revoked(kept.by)).map(|kept| kept.by);
+        let replaces = |kept: &Template| template::is_other_code(kept, &template, &pinned);
+        let is_other_code = owner.is_none() && current.as_ref().is_some_and(|kept| replaces(&kept.template));
         let DependentJobs { versions, warning } =
             DependentJobs::after(&self.ledger, &reading, &definition, is_other_code)?;
         let previous = current.map(|kept| kept.template.definition);
@@ -132,33 +134,54 @@ impl DefinitionAnswers {
             true => record.next_due,
             false => first_due.as_ref().and_then(|first| first.at),
         };
-        let is_paused = record.paused.is_some();
-        let status = DefinitionStatus { is_paused, next_due, owner: owner.unwrap_or(scope.principal) };
+        let status =
+            DefinitionStatus { is_paused: record.paused.is_some(), next_due, owner: owner.unwrap_or(scope.principal) };
         let warnings = self.definition_warnings(&reading, &definition, status)?.into_iter().chain(warning).collect();
         drop(reading);
 
-        let request = scope.request(request_id, key);
+        pins::pin(&mut template, &asked.pins);
+        let request = scope.request(request_id, asked.idempotency_key);
         let command = Command::from(DefinitionCommand::Apply { request, template, first_due, if_version });
         let (version, changed) = if dry_run {
             record.check_version(if_version).map_err(|refusal| refusal.to_error(attempt))?;
             record.check_not_declared().map_err(|refusal| refusal.to_error(attempt))?;
-            check_stateless(&command).map_err(|refusal| refusal.to_error(attempt))?;
-            let check_route = |route| self.ledger.inspect(|ledger| ledger.check_route(scope.team, name, route));
-            definition.route.iter().try_for_each(check_route).map_err(|refusal| refusal.to_error(attempt))?;
-            let changed = owner.is_none();
-            (record.version.saturating_add(changed.into()), changed)
+            self.check_dry_run(attempt, scope, &definition, &command)?;
+            (record.version.saturating_add(owner.is_none().into()), owner.is_none())
         } else {
             match self.change_named(attempt, name, command).await? {
                 reply::Reply::Definition(DefinitionOutcome::Applied { version, changed }) => (version, changed),
                 _ => return Err(unexpected(attempt)),
             }
         };
-        let previous = previous.filter(|_| version > record.version);
-        let update = self.update_to(scope, name, version, changed).filter(|_| !dry_run);
-        let name = definition.name;
-        let next_due_ms = next_due.map(|due| due.0);
-        let applied = DefinitionApplied { name, version, changed, previous, next_due_ms, warnings, update, versions };
-        Ok(DefinitionReply::Applied(Box::new(applied)))
+        Ok(DefinitionReply::Applied(Box::new(DefinitionApplied {
+            update: self.update_to(scope, name, version, changed).filter(|_| !dry_run),
+            name: definition.name,
+            version,
+            changed,
+            previous: previous.filter(|_| version > record.version),
+            next_due_ms: next_due.map(|due| due.0),
+            warnings,
+            versions,
+            pins: sets.next,
+            previous_pins: sets.previous,
+        })))
+    }
+
+    /// Checks of the ledger, for a command that is not proposed.
+    fn check_dry_run(&self, attempt: &str, scope: Scope, definition: &Definition, command: &Command) -> ApiResult<()> {
+        check_stateless(command).map_err(|refusal| refusal.to_error(attempt))?;
+        let Some(route) = &definition.route else { return Ok(()) };
+        let checked = self.ledger.inspect(|ledger| ledger.check_route(scope.team, &definition.name, route));
+        checked.map_err(|refusal| refusal.to_error(attempt))
+    }
+
+    /// R206: before version 5, `host` is the default of a sandbox, and naming it must not end the way back.
+    fn template_of(&self, definition: &mut Definition) -> Box<Template> {
+        let version = self.ledger.inspect(Ledger::command_version);
+        if version < SANDBOXES_UNTRUSTED {
+            definition.jobs_mut().for_each(|job| job.names_host_network = false);
+        }
+        Box::new(template::template(definition, version))
     }
 
     /// R170: refuses a version that would lose the values of an overlay.
@@ -187,15 +210,20 @@ impl DefinitionAnswers {
         scope: Scope,
         asked: ChangeDefinition,
     ) -> ApiResult<DefinitionReply> {
-        let ChangeDefinition { request_id, name, change, idempotency_key: key } = asked;
+        let ChangeDefinition { request_id, name, change, idempotency_key: key, mut if_version } = asked;
         refuse::check_name(attempt, &name)?;
         let before = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
         check_route_after(&self.ledger, caller, scope, &before, &name, &change)?;
         let on = trigger_after(&before, &name, &change)?;
+        // A click in the console must not end the way back from an upgrade, so until then the node checks the version.
+        if self.ledger.inspect(Ledger::command_version) < CHANGES_AS_SEEN {
+            let checked = before.definition(&name)?.unwrap_or_default().check_version(if_version.take());
+            checked.map_err(|refusal| Refusal::from(refusal).to_error(attempt))?;
+        }
         drop(before);
         let first_due = self.first_due(attempt, on.as_ref())?;
         let request = scope.request(request_id, key);
-        let command = DefinitionCommand::Change { request, name: name.clone(), change, first_due };
+        let command = DefinitionCommand::Change { request, name: name.clone(), change, first_due, if_version };
         self.change_named(attempt, &name, command.into()).await?;
         let reading = self.ledger.read(scope, attempt, ReadLevel::Stale).await?;
         let summary = reading.definition(&name)?.map(|record| self.definition_summary(&reading, record)).transpose()?;

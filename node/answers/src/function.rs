@@ -146,7 +146,7 @@ impl FunctionAnswers {
 }
 
 impl Reading {
-    fn function(&self, name: &str, version: Option<&str>) -> ApiResult<Option<FunctionRecord>> {
+    pub(crate) fn function(&self, name: &str, version: Option<&str>) -> ApiResult<Option<FunctionRecord>> {
         self.record(&tables::function(self.team(), name, version))
     }
 }

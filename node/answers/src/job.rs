@@ -9,7 +9,7 @@ pub(super) mod url;
 
 use std::{ops::ControlFlow, sync::Arc};
 
-use quorla_api::{EventView, JobHistory, JobQuery, JobView, Network, Reply, limits::HISTORY_EVENTS_MAX};
+use quorla_api::{EventView, JobHistory, JobQuery, JobView, Reply, limits::HISTORY_EVENTS_MAX};
 use quorla_ledger::{
     event::Event,
     ids::{Fence, NodeKey},
@@ -114,9 +114,9 @@ fn events(reading: &Reading, record: &JobRecord) -> ApiResult<(Vec<EventView>, b
     Ok((found.into_iter().map(show).collect(), whole && !full))
 }
 
-/// The node and the attempt of a job that runs with a list of hosts, or with the network `cluster`.
+/// The node and the attempt of a job that runs behind the proxy of its node.
 fn running_with_hosts(reading: &Reading, shown: &JobView) -> ApiResult<Option<(NodeKey, Fence)>> {
-    if shown.terms.as_ref().is_none_or(|terms| terms.network != Network::Cluster) {
+    if shown.terms.as_ref().is_none_or(|terms| !terms.network.has_proxy()) {
         return Ok(None);
     }
     let Some(record) = reading.job(shown.id)? else { return Ok(None) };

@@ -11,8 +11,10 @@ use quorla_api::{
     text,
 };
 use quorla_ledger::{
+    Ledger,
     command::{self, Command, StateChange},
     key::{self, KeyRecord, StateRecord, StateSource},
+    version::CHANGES_AS_SEEN,
 };
 use quorla_node_base::identity::KeyId;
 use url::form_urlencoded;
@@ -51,8 +53,8 @@ impl KeyAnswers {
                 let (applied_index, page) = self.list_keys(scope, attempt, query).await?;
                 (applied_index, KeyReply::List(page))
             }
-            KeyRequest::Info { of, read } => {
-                let (applied_index, view) = self.show_key(scope, attempt, of, read).await?;
+            KeyRequest::Info { of, read, before } => {
+                let (applied_index, view) = self.show_key(scope, attempt, of, before, read).await?;
                 (applied_index, KeyReply::Info(Box::new(view)))
             }
             KeyRequest::State { of, version, read } => {
@@ -70,7 +72,7 @@ impl KeyAnswers {
     /// Finds the queue of an agent, if the request names none.
     async fn fill_in_queue(&self, attempt: &'static str, scope: Scope, request: &mut KeyRequest) -> ApiResult<()> {
         let (of, read) = match request {
-            KeyRequest::Info { of, read } | KeyRequest::State { of, read, .. } => (of, *read),
+            KeyRequest::Info { of, read, .. } | KeyRequest::State { of, read, .. } => (of, *read),
             KeyRequest::Change(change) => (&mut change.of, ReadLevel::Linearizable),
             KeyRequest::List(_) => return Ok(()),
         };
@@ -119,6 +121,7 @@ impl KeyAnswers {
         scope: Scope,
         attempt: &'static str,
         of: FunctionKey,
+        before: Option<JobId>,
         read: ReadLevel,
     ) -> IndexedResult<KeyView> {
         let of = known_as(attempt, of)?;
@@ -126,7 +129,7 @@ impl KeyAnswers {
         let applied_index = reading.applied_index();
         let view = self.ledger.look_with(self, move |answers| {
             let record = reading.key(named(scope, &of))?.ok_or_else(|| unknown(attempt, &of))?;
-            let newest = reading.keyed_calls(named(scope, &of), KEY_CALLS_SHOWN_MAX)?;
+            let newest = reading.keyed_calls(named(scope, &of), before, KEY_CALLS_SHOWN_MAX)?;
             let version = |number| Ok(reading.state(named(scope, &of), number)?.map(|state| shown(number, &state)));
             let versions: ApiResult<Vec<Option<StateVersion>>> = record.versions().rev().map(version).collect();
             let versions = versions?.into_iter().flatten().collect();
@@ -164,8 +167,14 @@ impl KeyAnswers {
     }
 
     async fn change_state(&self, attempt: &'static str, scope: Scope, change: ChangeState) -> IndexedResult<KeyView> {
-        let ChangeState { request_id, of, to, idempotency_key: key } = change;
+        let ChangeState { request_id, of, to, idempotency_key: key, mut if_version } = change;
         let of = known_as(attempt, of)?;
+        // A click in the console must not end the way back from an upgrade, so until then the node checks the version.
+        if if_version.is_some() && self.ledger.inspect(Ledger::command_version) < CHANGES_AS_SEEN {
+            let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
+            let record = reading.key(named(scope, &of))?.ok_or_else(|| unknown(attempt, &of))?;
+            record.check_version(if_version.take()).map_err(|refusal| refusal.to_error(attempt))?;
+        }
         let FunctionKey { queue, function, key: name } = of.clone();
         let command = Command::ChangeState(command::ChangeState {
             request: scope.request(request_id, key),
@@ -173,9 +182,10 @@ impl KeyAnswers {
             function,
             key: name,
             change: to.map_or(StateChange::Reset, |to| StateChange::Rollback { to }),
+            if_version,
         });
         let (applied_index, _) = self.ledger.write_visibly(attempt, &command).await?;
-        match self.show_key(scope, attempt, of.clone(), ReadLevel::AtLeast(applied_index)).await {
+        match self.show_key(scope, attempt, of.clone(), None, ReadLevel::AtLeast(applied_index)).await {
             // The change has removed all records of the key.
             Err(error) if error.code == ErrorCode::NotFound => {
                 let agent = self.summarize(scope, of, &KeyRecord::default());

@@ -14,6 +14,7 @@
 //! exec        commands inside running jobs, and who may run them
 //! model       requests to language models, which this node sends to their providers
 //! search      finds a text in jobs, and asks the nodes that have their output
+//! trial       runs past calls again without effects, and compares them
 //! value       inputs and results, and who may read inputs
 //! overview    what is stuck, open questions, and the last hour
 //! archive     ended jobs beyond their retention: reads and writes them
@@ -86,6 +87,7 @@ mod submit;
 mod team;
 mod terminal;
 mod trace;
+mod trial;
 mod trust;
 mod value;
 mod view;

@@ -6,7 +6,7 @@
 //! course      one request, from its body to its last byte
 //!   caller      the job that makes it                 repeats  which step of that job it is
 //!   job         its own job                           record   what the ledger keeps of prompt and answer
-//!   host        keys, charges and metrics of its tries
+//!   host        keys, charges and metrics of its tries    trial  what changes if the caller is a run of a trial
 //! workers     the workers inside this node
 //! definition  who may change the models              list     the models, their health, and recorded requests
 //! ```
@@ -23,6 +23,7 @@ mod open;
 mod parts;
 mod record;
 mod repeats;
+mod trial;
 mod workers;
 
 use std::{sync::Arc, time::Duration};
@@ -116,8 +117,8 @@ impl ModelAnswers {
         let attempt = request.operation().attempt;
         let open = &self.models.open;
         let reply = match request {
-            ModelRequest::List { with_health } => {
-                ModelReply::List(self.list_models(attempt, scope, with_health).await?)
+            ModelRequest::List { with_health, read } => {
+                ModelReply::List(self.list_models(attempt, scope, with_health, read).await?)
             }
             ModelRequest::Show(job) => ModelReply::Shown(self.show_model_request(attempt, caller, scope, job).await?),
             ModelRequest::Send(part) => open.add(scope, &part).map(|_| ModelReply::Noted)?,

@@ -59,7 +59,9 @@ impl OverviewAnswers {
 
     pub(super) async fn answer_overview(&self, scope: Scope, request: OverviewRequest) -> IndexedResult {
         let level = match request {
-            OverviewRequest::Stuck(level) | OverviewRequest::Questions(level) => level,
+            OverviewRequest::Stuck(level)
+            | OverviewRequest::Questions(level)
+            | OverviewRequest::StuckLike { read: level, .. } => level,
             OverviewRequest::Activity { .. } => ReadLevel::Stale,
         };
         let reading = self.ledger.read(scope, request.operation().attempt, level).await?;
@@ -67,6 +69,7 @@ impl OverviewAnswers {
         let reply = self.ledger.look_with(self, move |answers| match request {
             OverviewRequest::Stuck(ReadLevel::Stale) => answers.recent_stuck(&reading).map(OverviewReply::Stuck),
             OverviewRequest::Stuck(_) => answers.stuck(&reading).map(OverviewReply::Stuck),
+            OverviewRequest::StuckLike { job, .. } => answers.stuck_like(&reading, job).map(OverviewReply::StuckLike),
             OverviewRequest::Questions(_) => Ok(OverviewReply::Questions(answers.open_questions(scope))),
             OverviewRequest::Activity { by_queue } => {
                 answers.hour.show(&reading, answers.ledger.time(), by_queue).map(OverviewReply::Activity)

@@ -1,6 +1,6 @@
 //! Puts the jobs of a token with exactly one queue into that queue, unless they name another one than `default`.
 
-use quorla_api::{CallSetting, DefinitionRequest, JobRequest, KeyRequest, Request, StepRequest, TokenRole};
+use quorla_api::{CallSetting, DefinitionRequest, JobRequest, Request, StepRequest, TokenRole};
 use quorla_node_http::front::Caller;
 
 use crate::handle::LedgerHandle;
@@ -28,8 +28,6 @@ fn queues_of(request: &mut Request) -> Vec<&mut String> {
         Request::SubmitGraph(graph) => graph.jobs.iter_mut().map(|wanted| &mut wanted.job).collect(),
         Request::Definition(DefinitionRequest::Apply(apply)) => apply.definition.jobs_mut().collect(),
         Request::Step(StepRequest::Run(step)) if step.question.is_none() => vec![&mut step.job],
-        Request::Key(KeyRequest::Info { of, .. } | KeyRequest::State { of, .. }) => return vec![&mut of.queue],
-        Request::Key(KeyRequest::Change(change)) => return vec![&mut change.of.queue],
         _ => Vec::new(),
     };
     jobs.into_iter().filter(|job| !job.explicit.contains(&CallSetting::Queue)).map(|job| &mut job.queue).collect()

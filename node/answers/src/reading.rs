@@ -299,9 +299,15 @@ impl Reading {
     }
 
     /// The newest calls with a key.
-    pub(super) fn keyed_calls(&self, name: FunctionKey<'_>, max: usize) -> ApiResult<Vec<JobRecord>> {
+    pub(super) fn keyed_calls(
+        &self,
+        name: FunctionKey<'_>,
+        before: Option<JobId>,
+        max: usize,
+    ) -> ApiResult<Vec<JobRecord>> {
+        let below = before.map(|job| tables::keyed_call(name, job));
         let mut calls: Vec<JobId> = Vec::new();
-        let walked = self.view.scan_back(&tables::keyed_calls(name), None, |key, _| {
+        let walked = self.view.scan_back(&tables::keyed_calls(name), below.as_deref(), |key, _| {
             calls.extend(tables::job_of_keyed_call(key));
             if calls.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });

@@ -54,6 +54,7 @@ use crate::{
     team::{TeamAnswers, choice::scope_of},
     terminal::TerminalAnswers,
     trace::SpanSender,
+    trial::TrialAnswers,
     trust::{CertificateAnswers, token::TokenAnswers},
     value::{self, ValueAnswers},
     view::JobViews,
@@ -100,6 +101,7 @@ pub struct RequestRouter {
     teams: TeamAnswers,
     terminals: TerminalAnswers,
     tokens: TokenAnswers,
+    trials: TrialAnswers,
     values: ValueAnswers,
     waits: Arc<JobWaits>,
     workers: WorkerAnswers,
@@ -147,6 +149,7 @@ impl RequestRouter {
             teams: TeamAnswers::new(&parts),
             terminals: TerminalAnswers::new(&parts, &views),
             tokens: TokenAnswers::new(&parts),
+            trials: TrialAnswers::new(&parts, &waits),
             values: ValueAnswers::new(&parts),
             workers: WorkerAnswers::new(&parts),
             waits,
@@ -337,6 +340,7 @@ impl RequestRouter {
             Box::pin(self.job_urls.admit(signed, Scope::of(&caller.peer), request)).await?;
         }
         permission::check(caller.peer.role, request)?;
+        permission::check_not_revoked(&self.ledger, &caller.peer, request)?;
         if request.is_mutating() {
             self.ledger.wait_for_raise(request.describe()).await?;
         }
@@ -397,8 +401,12 @@ impl RequestRouter {
             Request::Overview(request) => self.overview.answer_overview(scope, request).boxed(),
             Request::Terminal(request) => self.terminals.answer_terminal(caller, scope, request).boxed(),
             Request::Exec(request) => self.execs.answer_exec(caller, scope, request).boxed(),
+            Request::Trial(request) => self.trials.answer_trial(caller, scope, request).boxed(),
             Request::Model(request) => self.models.answer_model(caller, scope, request).boxed(),
-            Request::Files(request) => self.files.answer_files(scope, request).boxed(),
+            Request::Files(request) => {
+                self.copies.follow_backups(&request);
+                self.files.answer_files(scope, request).boxed()
+            }
             Request::Worker(WorkerRequest::Write(asked)) => self.workers.write_output(caller, asked).boxed(),
             Request::Worker(WorkerRequest::Renew(worker)) => ready(self.workers.renew_lease(principal, worker)).boxed(),
             Request::Team(request) => self.teams.answer_team(caller, request).boxed(),
@@ -416,6 +424,7 @@ impl RequestRouter {
             Request::AbortRotation => self.certificates.abort_rotation(principal).boxed(),
             Request::RevokeKey(asked) => self.certificates.revoke_key(principal, asked).boxed(),
             Request::CreateToken(asked) => self.tokens.create_token(caller, scope, asked).boxed(),
+            Request::Login(request) => self.tokens.change_login(caller, request).boxed(),
             Request::Tokens => self.tokens.tokens(scope).boxed(),
             Request::RevokeToken(asked) => self.tokens.revoke_token(scope, asked).boxed(),
             Request::Join(asked) => self.tokens.join(principal, asked).boxed(),

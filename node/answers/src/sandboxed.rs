@@ -5,7 +5,7 @@ mod given;
 
 use quorla_api::{
     Access, CostRequest, ErrorBody, ErrorCode, FilesRequest, FunctionRequest, JobId, ModelRequest, ReadLevel, Request,
-    StepRequest,
+    StepRequest, TrialRequest,
 };
 use quorla_node_http::front::Caller;
 use quorla_node_network::endpoint::{ClientCredential, JobPeer, SandboxOccupant};
@@ -121,6 +121,8 @@ fn judge(own: JobId, sandbox: SandboxOccupant, request: &mut Request) -> Verdict
         Request::Model(ModelRequest::Ask(asked)) => of_attempt(asked.attempt.map_or(own, |attempt| attempt.job)),
         Request::Model(ModelRequest::Show(job)) => Verdict::About(*job),
         Request::Model(_) | Request::Cost(CostRequest::Spend(_)) => Verdict::Allowed,
+        // It only continues the plan that the job was submitted with.
+        Request::Trial(TrialRequest::Advance) => Verdict::Allowed,
         Request::OpenWorker(_)
         | Request::TakeWork(_)
         | Request::ReportWork(_)

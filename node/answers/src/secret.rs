@@ -182,7 +182,9 @@ fn failed(attempt: &str, error: &SecretError) -> ErrorBody {
     let message = format!("{attempt}: {error}");
     match error {
         SecretError::Missing(_) | SecretError::Lost(_) => ErrorBody::new(ErrorCode::NotFound, message),
-        SecretError::OfProvider(_) | SecretError::Restricted(..) => ErrorBody::new(ErrorCode::Denied, message),
+        SecretError::OfProvider(_) | SecretError::Restricted(..) | SecretError::Revoked => {
+            ErrorBody::new(ErrorCode::Denied, message)
+        }
         SecretError::Unavailable(_) => {
             ErrorBody::new(ErrorCode::NoQuorum, message).hint("See which voters answer: quorla cluster status")
         }

@@ -111,8 +111,17 @@ impl ServiceAnswers {
         self.ledger.reach(attempt, read).await?;
         let now = self.ledger.time();
         let hosts = self.hosts_of_nodes();
-        let ServiceSnapshot { standing, good_version, why, mut instances, endpoints, nodes, failed, versions } =
-            self.inspect_service(scope, attempt, name, |service| ServiceSnapshot::of(service, &hosts, now))?;
+        let ServiceSnapshot {
+            standing,
+            good_version,
+            rollback_version,
+            why,
+            mut instances,
+            endpoints,
+            nodes,
+            failed,
+            versions,
+        } = self.inspect_service(scope, attempt, name, |service| ServiceSnapshot::of(service, &hosts, now))?;
         let others = self.inspections.load();
         let (loads, reports) =
             tokio::join!(others.of_instances(nodes), self.inspections.gateways(scope.team, name, ReportPart::Counts));
@@ -126,9 +135,15 @@ impl ServiceAnswers {
         let reading = self.ledger.read(scope, attempt, ReadLevel::Stale).await?;
         let summary = self.service_summary(&reading, standing)?;
         let failure = failed.map(|failed| self.instance_failure(&reading, failed)).transpose()?;
+        let created_ms = reading.definition_version(name, 1)?.map(|first| first.at.0);
+        let traffic_gaps = match summary.route {
+            Some(_) => gateways::traffic_gaps(&self.ledger, &reports, created_ms),
+            None => Vec::new(),
+        };
         Ok(ServiceReply::Info(Box::new(ServiceView {
             summary,
             good_version,
+            rollback_version,
             why,
             instances,
             endpoints,
@@ -136,6 +151,7 @@ impl ServiceAnswers {
             gateways,
             traffic,
             versions,
+            traffic_gaps,
         })))
     }
 

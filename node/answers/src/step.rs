@@ -1,5 +1,6 @@
 //! Steps: requested by a running job, waited for, and listed. The ledger decides whether a step is new.
 
+pub(super) mod calls;
 mod differs;
 pub(super) mod http;
 mod identity;
@@ -178,5 +179,6 @@ pub(super) fn shown(reading: &Reading, number: u32, step: StepRecord) -> ApiResu
         kind,
         wall_ms,
         cost: reading.cost_of(step.job)?,
+        is_mended: crate::view::failure::is_mended(reading, &record)?,
     })
 }

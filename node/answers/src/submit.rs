@@ -12,6 +12,7 @@ use quorla_api::{
     limits::{RUN_MS_MAX, SUBMIT_MANY_JOBS_MAX},
 };
 use quorla_ledger::{
+    Ledger,
     command::{self, Command},
     reply,
     spec::JobSpec,
@@ -40,20 +41,21 @@ impl JobChanges {
     }
 
     pub(crate) async fn submit(&self, scope: Scope, submit: Box<Submit>) -> IndexedResult {
-        let mut command = command_of(scope, *submit)?;
+        let mut command = command_of(scope, *submit, self.ledger.inspect(Ledger::command_version))?;
         let (applied_index, submitted) = self.ledger.applied_after(self.accept(&mut command)).await?;
         Ok((applied_index, Reply::Submitted(submitted)))
     }
 
     /// Accepts a job, and waits briefly for its end. If this node can't wait for it, the job is still accepted.
     pub(crate) async fn run(&self, scope: Scope, submit: Box<Submit>) -> IndexedResult {
-        let mut command = command_of(scope, *submit)?;
+        let mut command = command_of(scope, *submit, self.ledger.inspect(Ledger::command_version))?;
         let (applied_index, submitted) = self.ledger.applied_after(self.accept(&mut command)).await?;
         let job = submitted.job_id;
         let read = ReadLevel::AtLeast(applied_index);
-        // The ledger may have given a call the defaults of its function, or have answered with an earlier job.
+        // The ledger may have given a call the defaults of its function, or a sandbox its network, or have answered with an earlier job.
         let is_as_stored = |spec: &JobSpec| !self.ledger.inspect(|ledger| ledger.has_defaults(&spec.demand));
         let spec = Some(command.into_spec())
+            .filter(|spec| !spec.program.options.sandbox)
             .filter(|spec| !submitted.existing && (!spec.demand.calls_function() || is_as_stored(spec)));
         let waited = self.waits.wait_with(scope, Wait { job, timeout_ms: RUN_MS_MAX, read }, spec).await;
         Ok(waited.unwrap_or((applied_index, Reply::Submitted(submitted))))
@@ -70,7 +72,8 @@ impl JobChanges {
 
     async fn accept_many(&self, scope: Scope, submits: Vec<Submit>) -> ApiResult<Vec<ApiResult<Submitted>>> {
         let attempt = "submit a job";
-        let checked: Vec<_> = submits.into_iter().map(|submit| command_of(scope, submit)).collect();
+        let version = self.ledger.inspect(Ledger::command_version);
+        let checked: Vec<_> = submits.into_iter().map(|submit| command_of(scope, submit, version)).collect();
         let commands: Vec<&Command> = checked.iter().flatten().map(|submit| &*submit.command).collect();
         let mut replies = self.ledger.propose_in_order(attempt, &commands).await?.into_iter();
         let mut outcomes = Vec::with_capacity(checked.len());
@@ -165,10 +168,10 @@ impl SubmitCommand {
     }
 }
 
-fn command_of(scope: Scope, Submit { job_id, mut job }: Submit) -> ApiResult<SubmitCommand> {
+fn command_of(scope: Scope, Submit { job_id, mut job }: Submit, version: u8) -> ApiResult<SubmitCommand> {
     check_new_job(&job)?;
     let request = scope.traced_request(job_id, job.idempotency_key.take(), job.traceparent);
-    let mut spec = convert::spec(job);
+    let mut spec = convert::new_spec(job, version);
     spec.demand.team = scope.team;
     let command = Command::Submit(command::Submit { request, spec, seed: seed() });
     Ok(SubmitCommand { job: job_id, command: Box::new(command) })

@@ -113,7 +113,11 @@ impl InputAccess {
                 true => {
                     reading.array(whole)?.map(|kept| (kept.record.principal, [kept.record.retry_of, kept.record.run]))
                 }
-                false => reading.job(whole)?.map(|record| (record.principal, [record.retry_of, record.parent()])),
+                // R238: the inputs in a trial are copies, which its submitter has not sent.
+                false => reading
+                    .job(whole)?
+                    .filter(|record| record.trial_role().is_none())
+                    .map(|record| (record.principal, [record.retry_of, record.parent()])),
             };
             match found {
                 Some((principal, earlier)) if principal == caller => sources.extend(earlier.into_iter().flatten()),

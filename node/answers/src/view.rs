@@ -71,6 +71,7 @@ impl JobViews {
         let Some(kept) = reading.array(array)? else { return Ok(None) };
         let mut shown = array::as_job(&kept, reading.spec(kept.record.id)?);
         shown.team = reading.team_name(kept.record.team());
+        shown.retried_by = retried_by(reading, array, shown.state);
         if shown.terms.as_ref().is_some_and(|terms| !terms.save.is_empty() || !terms.files.is_empty()) {
             add_warnings(&mut shown, files_warnings(reading, array)?);
         }
@@ -113,6 +114,7 @@ impl JobViews {
         let names = self.names_of(reading, record)?;
         let mut shown = job(record, spec, &names);
         shown.team = reading.team_name(record.team());
+        shown.retried_by = retried_by(reading, record.id, shown.state);
         let reading = &reading.in_team(record.team());
         let list = reading.list_of(record)?;
         shown.steps = list.as_ref().map_or(0, |list| list.steps);
@@ -162,7 +164,14 @@ pub(crate) fn add_warnings(shown: &mut JobView, warnings: impl IntoIterator<Item
 
 /// A job as a row of a list, with the name of its team.
 pub(crate) fn list_row(reading: &Reading, record: &JobRecord, names: &NodeNames) -> JobSummary {
-    JobSummary { team: reading.team_name(record.team()), ..summary(record, names) }
+    let retried_by = retried_by(reading, record.id, state(&record.state));
+    JobSummary { team: reading.team_name(record.team()), retried_by, ..summary(record, names) }
+}
+
+/// The newest retry of a job that has ended without success. Other jobs cost no read.
+fn retried_by(reading: &Reading, job: JobId, state: Shown) -> Option<JobId> {
+    let is_unsuccessful = state.is_ended() && state != Shown::Succeeded;
+    is_unsuccessful.then(|| reading.record(&quorla_ledger::tables::newest_retry(job)).ok().flatten()).flatten()
 }
 
 /// The nodes that a job's attempts ran on.
@@ -233,6 +242,7 @@ pub(crate) fn job(record: &JobRecord, spec: Option<JobSpec>, names: &NodeNames) 
         progress: record.attempts.iter().rev().find_map(|attempt| attempt.progress.clone()).map(progress),
         kept_failures: Vec::new(),
         has_reused_turns: false,
+        retried_by: None,
     }
 }
 
@@ -285,6 +295,7 @@ pub(crate) fn summary(record: &JobRecord, names: &NodeNames) -> JobSummary {
             .filter(|origin| origin.run.is_none() && origin.default_due_ms.is_none())
             .and_then(|origin| quorla_calendar::local_time(origin.due_ms()?, origin.timezone.as_deref()?)),
         team: None,
+        retried_by: None,
     }
 }
 

@@ -32,6 +32,7 @@ use quorla_ledger::{
     ids::{Fence, NodeKey, Principal},
     outcome::{AttemptEnd, Exit, Progress, Tail, Tails, Usage},
     record::NodeRecord,
+    trial::RUNS_TRIALS,
     units::{Bytes, Millis},
     version::LAST_PROGRESS,
 };
@@ -98,7 +99,7 @@ impl WorkerAnswers {
 
     pub(super) async fn open_worker(&self, caller: &Caller, scope: Scope, asked: OpenWorker) -> IndexedResult {
         let attempt = "open a worker";
-        let OpenWorker { worker, name, functions, slots, labels, reads_files, sources, schedules } = asked;
+        let OpenWorker { worker, name, functions, slots, labels, reads_files, sources, schedules, runs_trials } = asked;
         if !(1..=SLOTS_MAX).contains(&slots) {
             let message = format!("{attempt}: it takes {slots} calls at once, and 1 to {SLOTS_MAX} are accepted");
             return Err(ErrorBody::new(ErrorCode::LimitExceeded, message).hint("Start several workers for more."));
@@ -107,6 +108,9 @@ impl WorkerAnswers {
         let mut labels = function::registered(attempt, functions, labels)?;
         if reads_files {
             function::note_reads_files(&mut labels);
+        }
+        if runs_trials {
+            labels.insert(RUNS_TRIALS.to_owned(), String::new());
         }
         let instance = instance_of(&self.ledger, caller);
         self.declare_schedules(attempt, instance, offered).await?;
@@ -347,6 +351,7 @@ fn called(start: Start) -> Call {
         files_from: work.program.options.files_from,
         value_limits: work.value_limits,
         context: work.context,
+        is_trial: work.is_trial,
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use quorla_api::{
     JobRequest,
-    limits::{self, IMAGES_LABEL, SANDBOX_LABEL, TEAMS_LABEL},
+    limits::{self, IMAGES_LABEL, ONE_TEAM_LABEL, SANDBOX_LABEL, TEAMS_LABEL},
 };
 use quorla_ledger::spec::{Constraint, LabelRule};
 use quorla_processes::{agent::Abilities, cgroup::Controller, separation::Separation, users::Users};
@@ -40,7 +40,11 @@ fn separation_labels(separation: &Separation) -> impl Iterator<Item = (&'static 
     let sandboxes = separation.sandboxes().ok();
     let teams = separation.team_uids().ok().map(|_| "users").or(sandboxes.map(|_| "sandboxes"));
     let images = sandboxes.filter(|sandboxes| sandboxes.why_no_images().is_none()).map(|_| std::env::consts::ARCH);
-    let all = [(TEAMS_LABEL, teams), (SANDBOX_LABEL, sandboxes.map(|_| "bubblewrap")), (IMAGES_LABEL, images)];
+    let teams = match separation.why_one_team() {
+        None => (TEAMS_LABEL, teams),
+        Some(_) => (ONE_TEAM_LABEL, sandboxes.map(|_| "default")),
+    };
+    let all = [teams, (SANDBOX_LABEL, sandboxes.map(|_| "bubblewrap")), (IMAGES_LABEL, images)];
     all.into_iter().filter_map(|(label, value)| Some((label, value?)))
 }
 

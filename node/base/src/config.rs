@@ -23,7 +23,7 @@ use std::{
     time::Duration,
 };
 
-use quorla_processes::separation::SeparationSettings;
+use quorla_processes::{separation::SeparationSettings, users::DefaultUser};
 
 use crate::{audit::AuditLevel, identity::KeyFiles};
 
@@ -131,6 +131,7 @@ impl Config {
         let own = [self.node.data_dir.clone(), KeyFiles::directory_beside(&self.node.data_dir), work_dir.to_owned()];
         SeparationSettings {
             team_uids_from: self.resources.team_uids_from,
+            may_be_partial: self.resources.is_team_separation_partial,
             hidden: own.into_iter().chain(keys).collect(),
         }
     }
@@ -257,10 +258,12 @@ pub struct ResourcesConfig {
     pub cgroup: Option<PathBuf>,
     /// Users that jobs may run as; `None`: any user of the machine, except root and the members of root's group.
     pub run_as: Option<Vec<String>>,
-    /// The user of jobs that name none; `None`: the node's own user.
-    pub run_as_default: Option<String>,
+    /// The user of jobs that name none.
+    pub run_as_default: DefaultUser,
     /// The user id of the team `default` in sandboxes. Each other team has this plus its number.
     pub team_uids_from: u32,
+    /// Whether the node takes jobs of teams even if they would share the ports of instances, or temporary files.
+    pub is_team_separation_partial: bool,
     /// The `PATH` of jobs that have no sandbox and set none.
     pub path: Option<String>,
 }

@@ -16,18 +16,19 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use quorla_actors::kind::process::{AttemptFiles, LaidOut, NoFiles, SavedPaths, SavedWorkspace, Saver, WantedFiles};
 use quorla_api::{
-    ErrorBody, FilesDigest, FilesFrom, FilesRef, LARGE_INPUT_PATH, LARGE_RESULT_PATH, Payload, Saved, amount::size,
+    ErrorBody, FilesDigest, FilesFrom, FilesRef, LARGE_INPUT_PATH, LARGE_RESULT_PATH, Payload, Saved, SecretValue,
+    amount::size,
 };
 use quorla_client::files::{
     self, Layer, Links, List, Piece, Root, Scan, SetPath, Source, Times, WriteOptions,
-    job::{Given, JobDirectory, Saving, Start},
+    job::{Given, JobDirectory, Saving, Secrets, Start},
 };
 use quorla_ledger::{
     files::Owner,
     ids::{Fence, JobId, TeamId},
 };
 use quorla_node_base::config::Config;
-use quorla_processes::agent::Workspace;
+use quorla_processes::{agent::Workspace, mask::Mask};
 use quorla_sealing::Sealer;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -45,6 +46,8 @@ const FETCH_RETRIES_FOR: Duration = Duration::from_secs(20);
 /// How long a save is repeated. A failure costs all the work of the attempt.
 const SAVE_RETRIES_FOR: Duration = Duration::from_secs(120);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// R211: a shorter secret, such as `production`, may be in a file by chance.
+const SECRET_BYTES_MIN: usize = 16;
 
 /// Fills the directory of an attempt from file sets, and stores the files that it saves.
 pub struct Workspaces {
@@ -91,6 +94,21 @@ struct DirectorySaver {
     workspace: Option<Arc<WorkspaceInUse>>,
     /// The team of its job, if the ledger takes the times of what it saves.
     times_for: Option<TeamId>,
+    secrets: Option<Arc<dyn Secrets>>,
+}
+
+/// The secrets that no saved file may have.
+#[derive(Debug)]
+struct MaskedSecrets(Mask);
+
+impl Secrets for MaskedSecrets {
+    fn are_in(&self, bytes: &[u8]) -> bool {
+        self.0.is_in(bytes)
+    }
+
+    fn bytes_max(&self) -> usize {
+        self.0.form_bytes_max()
+    }
 }
 
 impl Workspaces {
@@ -172,7 +190,13 @@ impl AttemptFiles for Workspaces {
             let (start, input) = until_dropped(move |dropped| sets.write(&directory, room, dropped)).await?;
             let given = if wanted.options.save.is_empty() { Arc::default() } else { start.with_removed };
             let times_for = wanted.has_times.then_some(wanted.team);
-            let saver = Box::new(DirectorySaver { files: self.files.clone(), given, workspace: in_use, times_for });
+            let saver = Box::new(DirectorySaver {
+                files: self.files.clone(),
+                given,
+                workspace: in_use,
+                times_for,
+                secrets: None,
+            });
             if wanted.update.is_some() {
                 saver.save_update(wanted.job, wanted.fence, workspace).await?;
             }
@@ -186,6 +210,12 @@ impl AttemptFiles for Workspaces {
 }
 
 impl Saver for DirectorySaver {
+    fn leave_out(&mut self, secrets: &[(String, SecretValue)]) {
+        if let Some(mask) = Mask::of_whole(secrets.iter().map(|(_, value)| value), SECRET_BYTES_MIN) {
+            self.secrets = Some(Arc::new(MaskedSecrets(mask)));
+        }
+    }
+
     fn save<'a>(
         &'a self,
         job: JobId,
@@ -198,7 +228,13 @@ impl Saver for DirectorySaver {
             let named: Option<Vec<SetPath>> = parsed.map_err(|error| error.to_string())?.into_iter().collect();
             let is_whole = named.is_none();
             let given = Arc::clone(&self.given);
-            let scanning = until_dropped(move |dropped| scan(&workspace, &named.unwrap_or_default(), &given, dropped));
+            let named = named.unwrap_or_default();
+            let secrets = self.secrets.clone();
+            let scanning = until_dropped(move |dropped| {
+                read_directory(&workspace, secrets, |directory| {
+                    files::job::save(directory, &named, &given, &mut |_| !dropped.is_cancelled())
+                })
+            });
             let Saving { scan, removed, faults, warnings } = scanning.await?;
             let mut saved = Saved { warnings, ..Saved::default() };
             if is_whole || !scan.list().entries().is_empty() {
@@ -248,14 +284,10 @@ impl DirectorySaver {
     }
 }
 
-/// Reads these paths of the directory. Blocks.
-fn scan(workspace: &Workspace, named: &[SetPath], given: &List, dropped: &CancellationToken) -> Result<Saving, String> {
-    read_directory(workspace, |directory| files::job::save(directory, named, given, &mut |_| !dropped.is_cancelled()))
-}
-
 /// Calls `read` with the directory as the job has seen it, and with the rights of its user. Blocks.
 fn read_directory<T: Send>(
     workspace: &Workspace,
+    secrets: Option<Arc<dyn Secrets>>,
     read: impl FnOnce(&JobDirectory) -> Result<T, files::Error> + Send,
 ) -> Result<T, String> {
     let not_opened = |error: io::Error| format!("open its directory: {error}");
@@ -268,8 +300,9 @@ fn read_directory<T: Send>(
             Some(Root::open(&image).and_then(|image| own.over(image)).map_err(|error| error.to_string())?)
         }
     };
-    let found =
-        workspace.read_as_its_user(|own| read(&in_image.unwrap_or_else(|| JobDirectory::new(root(own), places))));
+    let found = workspace.read_as_its_user(|own| {
+        read(&in_image.unwrap_or_else(|| JobDirectory::new(root(own), places)).with_secrets(secrets))
+    });
     found.map_err(not_opened)?.map_err(|error| error.to_string())
 }
 

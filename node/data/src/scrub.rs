@@ -58,8 +58,9 @@ impl Scrubber {
                 tracing::info!(round, took_ms = began.elapsed().as_millis(), "erased data is gone from this disk");
                 installed = now_installed;
             }
-            let least = if done.is_ok() { Duration::ZERO } else { RETRY_PAUSE };
-            sleep((began.elapsed() * PAUSE_PER_SCRUB).clamp(least, PAUSE_MAX)).await;
+            // A failure is mostly a wait for readers of old data, such as a backup, and that is no work to rest from.
+            let pause = if done.is_ok() { began.elapsed() * PAUSE_PER_SCRUB } else { began.elapsed().max(RETRY_PAUSE) };
+            sleep(pause.min(PAUSE_MAX)).await;
         }
     }
 

@@ -13,10 +13,10 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
 use super::api::RouteGroup;
-use super::page;
 use super::problem::Problem;
 use super::route::Route;
 use super::wording::reworded;
+use super::{model_document, page};
 
 /// The paths of the HTML page and of the JSON document.
 pub const PATHS: [&str; 2] = ["/docs", "/v1/openapi.json"];
@@ -206,6 +206,7 @@ fn document(nouns: &[RouteGroup]) -> Value {
         let written = operation.written(noun, route);
         paths.entry(route.path).or_insert_with(|| json!({}))[route.method] = written;
     }
+    model_document::add_paths(&mut paths);
     let tags: Vec<Value> = nouns.iter().map(|noun| json!({ "name": noun.name, "description": noun.about })).collect();
     reworded(json!({
         "openapi": "3.1.0",

@@ -52,6 +52,7 @@ pub struct NodeGateway {
     tasks: Tasks,
     /// The listener for routes, and its connections. They end before the other tasks.
     route_tasks: Tasks,
+    started_ms: u64,
 }
 
 /// The parts of the node that the gateway uses.
@@ -78,7 +79,13 @@ impl NodeGateway {
     /// Binds the ports. Connections wait until [`Self::start`]. `address` is the one that this node advertises.
     pub fn bind(config: &GatewayConfig, address: &str) -> Result<Self, GatewayError> {
         let ports = Arc::new(Ports::bind(config, address)?);
-        Ok(Self { ports, gateway: Arc::default(), tasks: Tasks::default(), route_tasks: Tasks::default() })
+        Ok(Self {
+            ports,
+            gateway: Arc::default(),
+            tasks: Tasks::default(),
+            route_tasks: Tasks::default(),
+            started_ms: SystemClock.wall_ms(),
+        })
     }
 
     /// The start of the URLs of routes, if their port is open.
@@ -101,6 +108,7 @@ impl NodeGateway {
         let settings = Settings {
             node,
             trusted_proxies: config.trusted_proxies.clone(),
+            is_behind_tls_proxy: config.is_behind_tls_proxy,
             health_path: config.health_path.clone(),
             keep_alive: config.keep_alive,
             tracer,
@@ -170,7 +178,8 @@ impl NodeGateway {
 
 impl InspectedGateway for NodeGateway {
     fn report(&self, team: TeamId, service: &str, part: ReportPart) -> GatewayReport {
-        let mut report = GatewayReport { url: self.url(), ..GatewayReport::default() };
+        let mut report =
+            GatewayReport { url: self.url(), started_ms: Some(self.started_ms), ..GatewayReport::default() };
         let Some(gateway) = self.gateway.get() else { return report };
         match part {
             ReportPart::Counts => report.minutes = gateway.traffic(team, service),

@@ -24,6 +24,7 @@
 //! job_url      the signed URLs of jobs, which the gateway serves too
 //! scrape       metrics, and who may see the names in them
 //! openai       the routes for models, in the formats of OpenAI and Anthropic
+//!   model_document  their part of OpenAPI
 //! hook         webhooks, which have a signature instead of a token
 //! front        passes requests to the part of the node that answers them
 //! gateway      the ports and routes of the gateway to services
@@ -53,6 +54,7 @@ mod hook;
 pub mod input;
 pub mod job_url;
 pub mod live;
+mod model_document;
 pub mod openai;
 pub mod output;
 mod page;

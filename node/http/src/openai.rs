@@ -22,7 +22,7 @@ use futures::{StreamExt as _, stream};
 use percent_encoding::percent_decode_str;
 use quorla_api::{
     AskModel, CallingAttempt, ErrorBody, ModelEndpoint, ModelHead, ModelList, ModelPage, ModelPart, ModelReply,
-    ModelRequest, ModelStep, ReadModel, Reply, Request, RequestId,
+    ModelRequest, ModelStep, ReadLevel, ReadModel, Reply, Request, RequestId,
     limits::{FOLLOW_MS_MAX, MODEL_PART_BYTES_MAX, MODEL_REQUEST_BYTES_MAX},
 };
 use quorla_models::ModelError;
@@ -135,9 +135,11 @@ async fn complete(
 }
 
 async fn models(Extension(asked): Extension<RequestContext>, Path(parameters): Parameters) -> Answer<Response> {
-    let ModelReply::List(ModelList { models, changed_ms, .. }) =
-        ask!(asked, Request::Model(ModelRequest::List { with_health: false }), Reply::Model)
-    else {
+    let ModelReply::List(ModelList { models, changed_ms, .. }) = ask!(
+        asked,
+        Request::Model(ModelRequest::List { with_health: false, read: ReadLevel::Linearizable }),
+        Reply::Model
+    ) else {
         return Err(Problem::unexpected());
     };
     // With the fields of both OpenAI and Anthropic.

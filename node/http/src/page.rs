@@ -89,7 +89,9 @@ fn add_operation(page: &mut HtmlPage, path: &str, method: &str, operation: &Valu
         let why = text(&answer["description"]);
         format!("<abbr title=\"{why}\">{status}</abbr>")
     });
-    add_row(page, "refused", "<a href=\"#Problem\">Problem</a>", &refused.collect::<Vec<_>>().join(" "));
+    if operation.get("x-format").is_none() {
+        add_row(page, "refused", "<a href=\"#Problem\">Problem</a>", &refused.collect::<Vec<_>>().join(" "));
+    }
     page.add(format_args!("</table></details>"));
 }
 

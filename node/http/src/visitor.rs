@@ -4,8 +4,8 @@ use std::{cmp::Reverse, time::Duration};
 
 use axum::http::Extensions;
 use quorla_api::{
-    CreateToken, ErrorBody, ErrorCode, ReadLevel, Reply, Request, RevokeToken, TeamReply, TeamRequest, TeamView,
-    TokenLimits, TokenRole, TokenView,
+    CreateToken, ErrorBody, ErrorCode, LoginRequest, ReadLevel, Reply, Request, RevokeToken, TeamReply, TeamRequest,
+    TeamView, TokenLimits, TokenRole, TokenView,
 };
 use quorla_client::Token;
 use quorla_ledger::limits::TOKENS_MAX;
@@ -119,12 +119,28 @@ impl ConsoleGate {
         self.in_team(team).ask(Request::CreateToken(create)).await.map(|_| token)
     }
 
-    /// Revokes a token that [`Self::open_session`] created. Other tokens stay valid, because people use them elsewhere.
+    /// Returns a new secret that stands for a token, at every node, until it is closed (R223).
+    ///
+    /// # Errors
+    /// Why the cluster did not record it.
+    pub async fn open_login(&self, token: &Token, request: &Extensions) -> Result<Token, ErrorBody> {
+        let login = Token::draw(false, NO_AUTHORITY, Vec::new(), None);
+        let open = Request::Login(LoginRequest::Open(KeyId(login.id()).to_string()));
+        let visitor = self.enter(token, None, request).await?;
+        visitor.ask(open).await.map(|_| login)
+    }
+
+    /// Ends what [`Self::open_login`] or [`Self::open_session`] created. Other tokens stay valid, because people use them
+    /// elsewhere.
     ///
     /// # Errors
     /// As [`Self::open_session`].
-    pub async fn close_session(&self, token: &Token) -> Result<(), ErrorBody> {
+    pub async fn close_session(&self, token: &Token, request: &Extensions) -> Result<(), ErrorBody> {
         if token.authority != NO_AUTHORITY {
+            return Ok(());
+        }
+        let visitor = self.enter(token, None, request).await?;
+        if visitor.ask(Request::Login(LoginRequest::Close)).await? == Reply::LoginChanged(true) {
             return Ok(());
         }
         match self.sessions().await?.iter().find(|session| session.name == session_name(token)) {
@@ -146,7 +162,11 @@ impl ConsoleGate {
     }
 
     async fn revoke(&self, session: &TokenView) -> Result<(), ErrorBody> {
-        let revoke = Request::RevokeToken(RevokeToken { name: session.name.clone() });
+        let revoke = Request::RevokeToken(RevokeToken {
+            name: session.name.clone(),
+            keeps_work: true,
+            ..RevokeToken::default()
+        });
         match self.in_team(session.team.as_deref()).ask(revoke).await {
             Err(error) if error.code != ErrorCode::NotFound => Err(error),
             _ => Ok(()),

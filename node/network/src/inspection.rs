@@ -65,6 +65,9 @@ pub struct GatewayReport {
     /// Its latest requests, if it was asked for them.
     #[serde(default)]
     pub requests: Vec<LoggedRequest>,
+    /// When its node started, and so its counts. `None` from a version that does not report it.
+    #[serde(default)]
+    pub started_ms: Option<u64>,
 }
 
 /// What a gateway is asked about one service.

@@ -33,6 +33,7 @@ use quorla_node_network::{
     trust::{JobTokens, Trust},
 };
 use quorla_platform::transport::{Channel, Peer};
+use quorla_processes::users::DefaultUser;
 
 use super::{
     GROUP, Listening, NodeError, StartOptions, blocking, cluster_of, join,
@@ -105,7 +106,7 @@ impl Network {
             MemberList::start(parts::gossip_settings(config, &endpoint, book.clone())?, endpoint.clone()).await?;
         let own = member_list.own().clone();
         let about = Inspection {
-            lends_its_user: config.resources.run_as_default.is_none(),
+            lends_its_user: config.resources.run_as_default == DefaultUser::Own,
             name: own.name.clone(),
             version: own.version.clone(),
             http_address: Some(http.local_addr().to_string()),
@@ -167,7 +168,7 @@ impl Network {
 
     pub(super) fn about(&self, config: &Config) -> About {
         About {
-            lends_its_user: config.resources.run_as_default.is_none(),
+            lends_its_user: config.resources.run_as_default == DefaultUser::Own,
             cluster_id: self.credentials.own.cluster.to_string(),
             cluster_name: config.cluster.name.clone(),
             key: self.own.key,

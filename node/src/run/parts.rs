@@ -35,7 +35,7 @@ use quorla_output_store::{BEHIND_MAX, Bounds, OutputStore};
 use quorla_processes::{
     agent::{Caches, Images, ProcessAgent, SETTLE_MAX, Settings as ProcessSettings, WardenCommand},
     cgroup::{Allowance, CgroupSettings},
-    users::Users,
+    users::{DefaultUser, Users},
 };
 use quorla_sealing::Sealer;
 use tokio::sync::watch;
@@ -179,6 +179,22 @@ fn draw_boot_id() -> BootId {
     BootId((u128::from(SystemClock.wall_ms()) << 64) | u128::from(rand::random::<u64>()))
 }
 
+/// The settings of the actors of a node that runs these processes.
+pub(super) fn settings_with(
+    processes: &ProcessAgent,
+    config: &Config,
+    credentials: &Credentials,
+    disk: watch::Receiver<DiskLevel>,
+) -> ActorSettings {
+    let labels = quorla_node_base::abilities::with_labels(config.node.labels.clone(), processes.abilities());
+    let mut settings = actor_settings(config, credentials, labels, disk);
+    // R200: it still holds its ledger, and serves clients and workers.
+    if processes.abilities().separation().why_no_jobs().is_some() {
+        settings.agent.capacity.slots = 0;
+    }
+    settings
+}
+
 pub(super) async fn process_agent(
     config: &Config,
     own: &Member,
@@ -188,9 +204,9 @@ pub(super) async fn process_agent(
     let slots = capacity(config).slots;
     let node: String = own.key.0.iter().take(CGROUP_KEY_BYTES).map(|byte| format!("{byte:02x}")).collect();
     let cgroups = CgroupSettings { parent: config.resources.cgroup.clone(), node };
-    if config.resources.run_as_default.is_none() && rustix::process::geteuid().is_root() {
+    if config.resources.run_as_default == DefaultUser::Own && rustix::process::geteuid().is_root() {
         tracing::warn!(
-            "jobs that name no user run as root, and can read the keys of this node: set resources.run_as_default"
+            "jobs that name no user run as root, and can read the keys of this node, because resources.run_as_default is empty"
         );
     }
     let settings = ProcessSettings {

@@ -283,6 +283,7 @@ async fn open(site: &Site, caller: &Caller) -> RequestId {
         slots: 1,
         labels: BTreeMap::new(),
         reads_files: false,
+        runs_trials: false,
         sources: None,
         schedules: BTreeMap::new(),
     };

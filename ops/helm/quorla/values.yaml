@@ -30,8 +30,8 @@ nodes:
   resources:
     requests: { cpu: "1", memory: 2Gi }
     limits: { cpu: "2", memory: 2Gi }
-  # The node is root, so that jobs run as other users and can't read its keys. Limits of single jobs and sandboxes need
-  # `privileged: true`.
+  # The node is root, so that jobs run as other users and can't read its keys. Limits of single jobs, sandboxes, and jobs
+  # of other teams than `default` need `privileged: true`.
   privileged: false
   # Further parts of the pod, in the form of Kubernetes.
   env: []
@@ -70,7 +70,7 @@ service:
   annotations: {}
   # A Secret of the type kubernetes.io/tls. It adds port 7711, with the HTTP API and the console.
   httpTlsSecret: ""
-  # Adds port 7780, with the routes of Quorla's services, as plain HTTP.
+  # Adds port 7780, with the routes of Quorla's services, as plain HTTP. Put an Ingress with TLS in front of it.
   gateway: false
   # A further Service for a single port, for load balancers: `quic`, `https` or `gateway`. Each can have `annotations`,
   # another `port`, and further parts of its `spec`, such as {type: LoadBalancer}. See values-gke.yaml and values-eks.yaml.

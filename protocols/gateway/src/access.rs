@@ -11,7 +11,7 @@ use hyper::body::Incoming;
 use hyper::header::{ACCEPT, HeaderValue};
 use hyper::{Method, Request};
 use quorla_api::{IdentityProvider, RouteAccess, TokenRole};
-use quorla_oidc::{Issuer, User};
+use quorla_oidc::{Application, Issuer, User};
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::Caller;
@@ -54,6 +54,8 @@ pub(crate) struct Arrival<'a> {
     pub(crate) service: &'a Service,
     pub(crate) from: IpAddr,
     pub(crate) is_websocket: bool,
+    /// Whether its token has crossed no network without TLS.
+    pub(crate) is_confidential: bool,
 }
 
 impl Sender {
@@ -85,8 +87,10 @@ impl Arrival<'_> {
         credentials: &mut Credentials,
     ) -> Result<Sender, Problem> {
         match (&self.service.route.provider, self.service.route.access) {
-            (Some(provider), _) => Box::pin(self.user(request, credentials, provider)).await,
             (None, RouteAccess::Public) => Ok(Sender::Anyone),
+            // R219: also without a token, so that a client learns this before it sends one.
+            _ if !self.is_confidential => Err(Problem::NoTls),
+            (Some(provider), _) => Box::pin(self.user(request, credentials, provider)).await,
             (None, RouteAccess::Token) => {
                 let only_reads = matches!(*request.method(), Method::GET | Method::HEAD) && !self.is_websocket;
                 let token = credentials.token.take().ok_or(Problem::NoToken)?;
@@ -121,7 +125,8 @@ impl Arrival<'_> {
         provider: &IdentityProvider,
     ) -> Result<Sender, Problem> {
         let token = credentials::take_jwt(request, credentials).ok_or(Problem::NoUserToken)?;
-        let user = self.shared.issuers.named(&provider.issuer).user(&token, &provider.audience).await;
+        let application = Application { audience: &provider.audience, shared_audience: provider.shared_audience() };
+        let user = self.shared.issuers.named(&provider.issuer).user(&token, application).await;
         let user = user.map_err(Problem::User)?;
         let authorization = HeaderValue::try_from(format!("Bearer {token}")).map_err(|_| Problem::NoUserToken)?;
         let wants_events = headers::options(request.headers(), &ACCEPT).any(|kind| kind == "text/event-stream");

@@ -156,7 +156,9 @@ impl Entry<'_> {
         let host_of_job = request.headers().get(HOST).filter(|_| self.port == Port::Jobs).cloned();
         let cookie = AffinityKey::in_cookie(&service, request.headers());
         let mut credentials = credentials::take(request.headers_mut());
-        let arrival = Arrival { shared: self.shared, service: &service, from: logged.address, is_websocket };
+        let is_confidential = self.shared.settings.is_behind_tls_proxy || self.peer.is_confidential(request.headers());
+        let from = logged.address;
+        let arrival = Arrival { shared: self.shared, service: &service, from, is_websocket, is_confidential };
         let sender = match job {
             Some(job) => Sender::Caller(job),
             None => arrival.identify(&mut request, &mut credentials).await?,

@@ -61,6 +61,15 @@ impl Peer {
         client.flatten().unwrap_or(self.address)
     }
 
+    /// Whether a request came with TLS, from this machine, or from a trusted proxy that has got it with TLS.
+    pub(crate) fn is_confidential(&self, request: &HeaderMap) -> bool {
+        // A proxy adds its value after any that its client has sent.
+        let is_secure = |scheme: &str| scheme.eq_ignore_ascii_case("https") || scheme.eq_ignore_ascii_case("wss");
+        self.is_tls
+            || self.address.is_loopback()
+            || (self.is_trusted && options(request, &FORWARDED_PROTO).last().is_some_and(is_secure))
+    }
+
     /// Removes what a client must not claim, and says where the request came from.
     pub(crate) fn forward(&self, request: &mut HeaderMap) {
         remove_where(request, |name| is_forged(name, self.is_trusted));
@@ -187,6 +196,23 @@ mod tests {
 
     fn headers(lines: &[(&'static str, &str)]) -> HeaderMap {
         lines.iter().map(|(name, value)| (HeaderName::from_static(name), value.parse().unwrap())).collect()
+    }
+
+    #[test]
+    fn plain_http_is_confidential_only_from_this_machine_or_after_tls_at_a_trusted_proxy() {
+        let proxies: [TrustedProxy; 1] = ["10.0.0.0/8".parse().unwrap()];
+        for (from, is_tls, scheme, expected) in [
+            ("192.0.2.1", true, "http", true),
+            ("192.0.2.1", false, "https", false),
+            ("::ffff:127.0.0.1", false, "http", true),
+            ("10.0.0.1", false, "https", true),
+            ("10.0.0.1", false, "https, http", false),
+        ] {
+            let mut request = HeaderMap::new();
+            request.insert(&FORWARDED_PROTO, HeaderValue::from_static(scheme));
+            let peer = Peer::new(from.parse().unwrap(), is_tls, &proxies);
+            assert_eq!(peer.is_confidential(&request), expected, "{from} {scheme}");
+        }
     }
 
     #[test]

@@ -19,53 +19,36 @@ const BOUNDS_US: [u64; BUCKETS] = {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Latencies(pub(crate) [u32; BUCKETS]);
 
+/// The microseconds of the slowest response in each bucket. A gateway of an earlier release reports none.
+pub(crate) type Slowest = [u32; BUCKETS];
+
 impl Latencies {
-    /// Adds the counts of another gateway, or of another minute.
-    pub fn add(&mut self, other: &Self) {
+    pub(crate) fn add(&mut self, other: &Self) {
         for (sum, count) in self.0.iter_mut().zip(other.0) {
             *sum = sum.saturating_add(count);
         }
     }
 
-    /// An estimate of the microseconds within which this share of the responses began. `None` without responses.
-    #[must_use]
-    pub fn percentile_us(&self, percent: u64) -> Option<u64> {
-        let all: u64 = self.0.iter().copied().map(u64::from).sum();
-        let mut rank = (all * percent).div_ceil(100).max(1);
-        let mut low = 0;
-        for (count, high) in self.0.into_iter().map(u64::from).zip(BOUNDS_US) {
-            if rank <= count {
-                // The responses of a bucket count as evenly spread over it.
-                return Some(low + (high - low) * (2 * rank - 1) / (2 * count));
-            }
-            rank -= count;
-            low = high;
+    /// Microseconds that no response in a bucket has exceeded.
+    pub(crate) fn bound_us(&self, slowest: &Slowest, bucket: usize) -> u32 {
+        match slowest[bucket] {
+            0 if self.0[bucket] > 0 => u32::try_from(BOUNDS_US[bucket]).unwrap_or(u32::MAX),
+            micros => micros,
         }
-        None
+    }
+
+    /// The bucket up to which this share of the responses lies. `None` without responses.
+    pub(crate) fn bucket_at(&self, percent: u64) -> Option<usize> {
+        let all: u64 = self.0.iter().copied().map(u64::from).sum();
+        let rank = (all * percent).div_ceil(100).max(1);
+        let mut counted = 0;
+        self.0.iter().position(|count| {
+            counted += u64::from(*count);
+            counted >= rank
+        })
     }
 }
 
 pub(crate) fn bucket_of(micros: u64) -> usize {
     BOUNDS_US.partition_point(|bound| *bound < micros).min(BUCKETS - 1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_percentile_of_several_gateways_is_near_the_true_one() {
-        let mut gateways = [Latencies::default(); 2];
-        assert_eq!(gateways[0].percentile_us(50), None);
-        for ms in 1..=1_000 {
-            gateways[usize::from(ms > 100)].0[bucket_of(ms * 1_000)] += 1;
-        }
-        let [mut sum, other] = gateways;
-        sum.add(&other);
-        // The last bucket is filled only at its low end, so its estimate is the worst.
-        for (percent, true_us, error_us) in [(5, 50_000, 2_000), (50, 500_000, 2_000), (99, 990_000, 200_000)] {
-            assert!(sum.percentile_us(percent).unwrap().abs_diff(true_us) < error_us, "{percent}");
-        }
-        assert_eq!(bucket_of(u64::MAX), BUCKETS - 1);
-    }
 }

@@ -27,6 +27,7 @@ pub(crate) enum Problem {
     /// Also for the service of another team (R76).
     NoRoute,
     NoService,
+    NoTls,
     NoToken,
     NotAJob,
     Token(Denial),
@@ -119,6 +120,9 @@ impl Problem {
                 .hint("`quorla service list` shows the routes. The header Host must have the route's host."),
             Self::NoService => new(404, "not_found", "the team of this job has no service with this name")
                 .hint("Use $QUORLA_GATEWAY_URL/NAME/ with a name from `quorla service list`."),
+            Self::NoTls => new(403, "tls_required", "this route needs a token, and the request came without TLS").hint(
+                "Use HTTPS. On the node, set gateway.cert and gateway.key, or gateway.tls_ends_at = \"proxy\" if a proxy ends TLS.",
+            ),
             Self::NoToken => new(401, "unauthorized", "the request has no token").hint(SEND_TOKEN),
             Self::NotAJob => new(401, "unauthorized", "this address belongs to no job that runs on this node")
                 .hint("Use $QUORLA_GATEWAY_URL/NAME/. It works only while its job runs."),

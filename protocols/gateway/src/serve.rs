@@ -44,6 +44,8 @@ pub struct Settings {
     pub node: NodeKey,
     /// The proxies in front of it.
     pub trusted_proxies: Vec<TrustedProxy>,
+    /// Whether all requests come through a proxy that ends TLS, so that plain HTTP may carry tokens.
+    pub is_behind_tls_proxy: bool,
     /// The path at which the gateway tells load balancers whether to use it.
     pub health_path: Option<String>,
     /// How long a client may take to send the headers of its next request.

@@ -46,6 +46,18 @@ async fn requests_arrive_whole_over_one_kept_connection() {
 }
 
 #[tokio::test]
+async fn only_a_public_route_is_served_to_other_machines_without_tls() {
+    let request = "GET /echo HTTP/1.1\r\nhost: a\r\nauthorization: Bearer quorla-token_ann\r\n\r\n";
+    for (route, is_tls, status) in
+        [(Route::default(), false, 403), (Route::default(), true, 200), (public(), false, 200)]
+    {
+        let rig = Rig::new(NEAR, route);
+        rig.start_instance().await;
+        assert_eq!(status_of(&rig.ask_from_afar(request, is_tls).await), status);
+    }
+}
+
+#[tokio::test]
 async fn a_service_is_told_who_called_and_gets_no_credential() {
     for rig in both(&Route { path: "/api".to_owned(), strip_path: true, ..Route::default() }) {
         rig.start_instance().await;

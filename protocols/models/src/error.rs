@@ -19,6 +19,9 @@ pub struct ModelError {
     pub retry_after_ms: Option<u64>,
     /// Whether the caller's library should repeat the request. Not after this crate has used its own retries.
     pub should_retry: bool,
+    /// Whether its caller has got it as the end of a stream, and not as a status. So does a replay (R233).
+    #[serde(default)]
+    pub is_in_stream: bool,
     error: Map<String, Value>,
 }
 
@@ -37,7 +40,7 @@ impl ModelError {
         let fields =
             [("message", json!(message.into())), ("type", json!(kind)), ("param", Value::Null), ("code", json!(code))];
         let error = fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-        Self { status, retry_after_ms: None, should_retry: false, error }
+        Self { status, retry_after_ms: None, should_retry: false, is_in_stream: false, error }
     }
 
     /// A request whose field `param` is wrong.
@@ -92,7 +95,11 @@ impl ModelError {
     pub fn without_details(&self) -> Self {
         let code = self.code().unwrap_or("provider_refused");
         let message = format!("the request failed with status {} ({code}); its details are private", self.status);
-        Self { retry_after_ms: self.retry_after_ms, ..Self::new(self.status, code, message) }
+        Self {
+            retry_after_ms: self.retry_after_ms,
+            is_in_stream: self.is_in_stream,
+            ..Self::new(self.status, code, message)
+        }
     }
 
     /// The body of its response.
@@ -122,7 +129,7 @@ impl ModelError {
                 format!("event: error\ndata: {}\n\n", self.body(endpoint))
             }
             // The format has the fields at the top, but OpenAI's clients look for `error`.
-            ModelEndpoint::Responses => {
+            ModelEndpoint::Responses | ModelEndpoint::ResponseTokens | ModelEndpoint::Compaction => {
                 let event = json!({"type": "error", "sequence_number": 0, "code": self.code(), "param": null,
                     "message": self.message(), "error": self.error});
                 format!("event: error\ndata: {event}\n\n")

@@ -22,12 +22,14 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::answer::Answer;
 use crate::breaker::millis;
+use crate::containers::Containers;
 use crate::error::ModelError;
 use crate::failure::{Failure, error_in, status_of};
+use crate::fallback::TryOutcome;
 use crate::fields::{Fields, is_set};
 use crate::prompt::Prompt;
-use crate::stream::{Events, Reported};
-use crate::usage::Usage;
+use crate::stream::Events;
+use crate::usage::{BESIDE_USAGE, Reported};
 
 /// How much of an error's body is read.
 const ERROR_BYTES_MAX: usize = 64 * 1024;
@@ -46,6 +48,7 @@ pub(crate) struct Exchange<'a> {
     pub(crate) provider: &'a ModelProvider,
     pub(crate) key: Option<&'a str>,
     pub(crate) prompt: &'a Prompt,
+    pub(crate) containers: &'a Containers,
     pub(crate) traceparent: Option<Traceparent>,
 }
 
@@ -78,7 +81,7 @@ impl Exchange<'_> {
     }
 
     fn request(&self) -> RequestBuilder {
-        let Self { client, provider, key, prompt, traceparent } = self;
+        let Self { client, provider, key, prompt, traceparent, .. } = self;
         let mut headers = prompt.headers.clone();
         headers.extend(traceparent.map(|parent| ("traceparent".to_owned(), parent.to_string())));
         if prompt.endpoint().is_anthropic() {
@@ -117,9 +120,12 @@ impl Exchange<'_> {
             body.extend_from_slice(&bytes);
         }
         let text = self.without_key(String::from_utf8(body).map_err(|_| Failure::Unreadable)?);
+        let text = self.containers.signed(self.provider, text);
         let fields: Fields = serde_json::from_str(&text).map_err(|_| Failure::Unreadable)?;
-        if let Some(usage) = Usage::read(&fields.value("usage"), self.prompt.has_output()) {
-            report(Progress::Usage(Reported { usage, is_final: true }));
+        let mut usage = fields.value("usage").as_object().cloned().unwrap_or_default();
+        usage.extend(BESIDE_USAGE.into_iter().filter(|it| fields.has(it)).map(|it| (it.to_owned(), fields.value(it))));
+        if let Some(reported) = Reported::read(&usage.into(), self.prompt.has_output(), true) {
+            report(Progress::Usage(reported));
         }
         let format = self.prompt.format();
         let suits_caller = !self.prompt.is_stream() || format.as_events(text.as_bytes(), false).is_some();
@@ -190,7 +196,7 @@ impl Exchange<'_> {
             events.add_done();
             return Ok(());
         }
-        let data = self.without_key(data);
+        let data = self.containers.signed(self.provider, self.without_key(data));
         let event = serde_json::from_str(&data).ok().filter(Value::is_object).ok_or(Failure::Unreadable)?;
         if let Some(error) = error_in(&event).or((name == Some("error")).then_some(&event)) {
             events.add_error(&event);
@@ -201,10 +207,11 @@ impl Exchange<'_> {
     }
 
     fn error_in_answer(&self, error: &Value, has_content: bool) -> Failure {
-        match status_of(error).filter(|_| !has_content) {
-            Some(status) => Failure::Status(self.error(status, &error.to_string())),
-            None => Failure::ErrorInAnswer(self.error(502, &error.to_string())),
-        }
+        let said = error.to_string();
+        let status = status_of(error).map(|status| Failure::Status(self.error(status, &said)));
+        // R230: a refusal is one also in the middle of an answer.
+        let status = status.filter(|failure| !has_content || failure.outcome() == TryOutcome::Refused);
+        status.unwrap_or_else(|| Failure::ErrorInAnswer(self.error(502, &said)))
     }
 
     fn error(&self, status: u16, body: &str) -> ModelError {

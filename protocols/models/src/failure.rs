@@ -24,7 +24,20 @@ const ACCOUNT_PHRASES: [(&str, AccountFault); 11] = [
     ("model not exist", AccountFault::Model),
 ];
 /// What they say, with status 403, about the content of a request.
-const CONTENT_PHRASES: [&str; 4] = ["flagged", "moderation", "guardrail", "content_policy"];
+const CONTENT_PHRASES: [&str; 4] = ["flagged", "moderation", "guardrail", "_policy"];
+/// Parts of the codes by which providers refuse the content of one request (R230).
+const REFUSAL_CODES: [&str; 10] = [
+    "_policy",
+    "content_filter",
+    "data_residency",
+    "invalid_image",
+    "base64_image",
+    "download_image",
+    "image_file",
+    "image_media_type",
+    "image_parse",
+    "image_too_",
+];
 
 /// Why a try has failed. Its text has nothing of the request, so it can be logged and shown to operators.
 #[derive(Debug, thiserror::Error)]
@@ -127,6 +140,8 @@ pub(crate) fn status_of(error: &Value) -> Option<u16> {
             "billing_error" => Some(402),
             "not_found_error" | "model_not_found" => Some(404),
             "rate_limit_error" | "rate_limit_exceeded" | "insufficient_quota" => Some(429),
+            "request_too_large" => Some(413),
+            code if REFUSAL_CODES.iter().any(|part| code.contains(part)) => Some(400),
             digits => digits.parse().ok(),
         },
         _ => None,
@@ -153,11 +168,23 @@ mod tests {
             (404, "", Some(Model)),
             (403, "Forbidden", Some(Key)),
             (403, r#"{"error": {"message": "no", "metadata": {"flagged_input": "a"}}}"#, None),
+            (403, r#"{"error": {"message": "no", "code": "cyber_policy"}}"#, None),
             (400, r#"{"error": {"message": "prompt is too long"}}"#, None),
             (500, "credit balance is too low", None),
         ] {
             assert_eq!(Failure::Status(ModelError::of_provider(status, body)).account_fault(), fault, "{body}");
         }
+    }
+
+    #[test]
+    fn openais_codes_for_the_content_of_a_request_are_refusals() {
+        let refusals = "bio_policy cyber_policy misalignment_policy_violation data_residency_mismatch invalid_image \
+            invalid_image_format invalid_base64_image invalid_image_url image_too_large image_too_small image_parse_error \
+            image_content_policy_violation invalid_image_mode image_file_too_large unsupported_image_media_type \
+            empty_image_file failed_to_download_image image_file_not_found";
+        let status = |code: &str| status_of(&serde_json::json!({"code": code}));
+        refusals.split_whitespace().for_each(|code| assert_eq!(status(code), Some(400), "{code}"));
+        assert_eq!(["server_error", "vector_store_timeout"].map(status), [None; 2]);
     }
 
     #[test]

@@ -15,13 +15,14 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::answer::Answer;
 use crate::breaker::{Admission, millis};
+use crate::containers::{ContainerKey, Containers};
 use crate::error::{ModelError, shortened};
 use crate::exchange::{Exchange, Progress, cause};
 use crate::failure::{AccountFault, Failure};
+use crate::price::Bill;
 use crate::prompt::{BodyTerms, Prompt, WorstCase};
 use crate::providers::{Admitted, Providers, TrackedProvider};
-use crate::stream::Reported;
-use crate::usage::Usage;
+use crate::usage::{Reported, Usage};
 
 /// The pauses before retries at a provider that names none. Jitter changes each by up to half.
 const BACKOFF: ExponentialBackoff = ExponentialBackoff::from_millis(250, 8_000);
@@ -34,6 +35,9 @@ const QUOTED_BYTES_MAX: usize = 200;
 pub trait Host: Sync {
     /// The value of a secret. Without one, the provider is left out. An error ends the request.
     fn key(&self, secret: &str) -> impl Future<Output = Result<Option<SecretValue>, ModelError>> + Send;
+
+    /// The keys of the caller's containers: the current one, and then former ones. An error ends the request.
+    fn container_keys(&self) -> impl Future<Output = Result<Vec<ContainerKey>, ModelError>> + Send;
 
     /// Charges the worst case of a try. An error ends the request.
     fn charge(&self, next: Try<'_>, worst: WorstCase) -> impl Future<Output = Result<Charged, ModelError>> + Send;
@@ -74,9 +78,9 @@ pub enum Billed {
     /// Anything up to the worst case.
     Unknown,
     /// The input that it has reported, and the worst case of the output.
-    AtMost(Usage),
+    AtMost(Bill),
     /// What it has reported.
-    Known(Usage),
+    Known(Bill),
 }
 
 /// How a try has ended.
@@ -111,6 +115,8 @@ struct Candidate {
 /// What a try has shown so far.
 struct Observed {
     billed: Billed,
+    /// Whether a budget applies.
+    is_limited: bool,
     has_content: bool,
     /// Whether the caller has got events.
     has_begun: bool,
@@ -120,6 +126,7 @@ struct Observed {
 struct FallbackRun<'a, H> {
     providers: &'a Providers,
     prompt: &'a Prompt,
+    containers: Containers,
     host: &'a H,
     tries: u32,
     /// The first fault of an account. It is the caller's error if no provider answers.
@@ -137,12 +144,15 @@ impl Providers {
         providers: &[ModelProvider],
         host: &impl Host,
     ) -> Result<Answer, ModelError> {
+        let may_have_containers = prompt.size().is_unbounded || !prompt.size().containers.is_empty();
+        let keys = if may_have_containers { host.container_keys().await? } else { Vec::new() };
+        let (containers, providers) = Containers::of(prompt, keys, providers)?;
         let mut candidates: Vec<Candidate> =
             providers.iter().map(|provider| Candidate::new(self.known(provider))).collect();
         if prompt.endpoint() == ModelEndpoint::Embeddings {
             leave_out_other_vectors(&mut candidates);
         }
-        let mut course = FallbackRun { providers: self, prompt, host, tries: 0, account_error: None };
+        let mut course = FallbackRun { providers: self, prompt, containers, host, tries: 0, account_error: None };
         while course.tries < CHARGES_MAX {
             let now = Instant::now();
             let mut order: Vec<&mut Candidate> = candidates.iter_mut().filter(|candidate| !candidate.is_out).collect();
@@ -202,30 +212,28 @@ impl<H: Host> FallbackRun<'_, H> {
         let this = Try { number: self.tries, provider };
         let worst = self.prompt.worst_case(provider);
         let Charged { is_limited, traceparent } = self.host.charge(this, worst).await?;
-        if is_limited && let Err(error) = self.prompt.check_under_budget() {
+        if is_limited && let Err(error) = self.prompt.check_under_budget(provider) {
             self.host.settle(this, TryOutcome::Refused, Billed::Nothing).await;
             return Err(error);
         }
         self.tries += 1;
         known.breaker().note_sent();
         let key = key.as_ref().map(|key| key.expose().trim());
-        let exchange = Exchange { client, provider, key, prompt: self.prompt, traceparent };
+        let exchange =
+            Exchange { client, provider, key, prompt: self.prompt, containers: &self.containers, traceparent };
         let adds_usage = self.prompt.lacks_usage() && !candidate.refuses_stream_options;
-        let body = self.prompt.body_for(provider, BodyTerms { is_limited, adds_usage });
+        let body = self.containers.unsigned(self.prompt.body_for(provider, BodyTerms { is_limited, adds_usage }));
         let billed = if worst.input_tokens == 0 { Billed::Nothing } else { Billed::Unknown };
-        let mut seen = Observed { billed, has_content: false, has_begun: false };
+        let mut seen = Observed { billed, is_limited, has_content: false, has_begun: false };
         let ended = exchange.run(body, |progress| self.observe(this, &mut admitted, &mut seen, progress)).await;
         let failure = match ended {
             Ok(answer) => {
                 admitted.note_alive();
                 known.breaker().note_success();
                 known.refuses_stream_options.fetch_or(candidate.refuses_stream_options, Ordering::Relaxed);
-                if is_limited
-                    && matches!(seen.billed, Billed::Known(usage) if usage.output_tokens > worst.output_tokens)
-                {
-                    tracing::warn!(model = provider.model, "an answer exceeds its limit: raise `reasoning_reserve`");
-                }
-                self.host.settle(this, TryOutcome::Answered, seen.billed).await;
+                warn_of_cost(provider, worst, &seen);
+                let billed = if self.prompt.format().is_unbilled(&answer.body) { Billed::Nothing } else { seen.billed };
+                self.host.settle(this, TryOutcome::Answered, billed).await;
                 return Ok(Some(answer));
             }
             Err(failure) => failure,
@@ -254,17 +262,25 @@ impl<H: Host> FallbackRun<'_, H> {
                 admitted.note_alive();
                 self.host.pass_on(events);
             }
-            Progress::Usage(Reported { usage, is_final }) => {
-                let output_tokens = self.prompt.worst_case(this.provider).output_tokens.max(usage.output_tokens);
-                let audio_output_tokens = if self.prompt.size().wants_audio { output_tokens } else { 0 };
-                seen.billed = match is_final {
-                    true => Billed::Known(usage),
-                    false if usage.input_tokens == 0 => Billed::Unknown,
-                    false => Billed::AtMost(Usage { output_tokens, audio_output_tokens, ..usage }),
+            Progress::Usage(reported) => {
+                seen.billed = match reported.is_final {
+                    true => Billed::Known(Bill::of(this.provider, &reported, seen.is_limited)),
+                    false if reported.usage.input_tokens == 0 => Billed::Unknown,
+                    false => Billed::AtMost(self.with_worst_rest(this.provider, reported, seen.is_limited)),
                 };
                 self.host.note(this, seen.billed);
             }
         }
+    }
+
+    /// The input that is reported, and the worst case of all else.
+    fn with_worst_rest(&self, provider: &ModelProvider, reported: Reported, is_limited: bool) -> Bill {
+        let worst = self.prompt.worst_case(provider);
+        let output_tokens = worst.output_tokens.max(reported.usage.output_tokens);
+        let audio_output_tokens = if self.prompt.size().wants_audio { output_tokens } else { 0 };
+        let usage = Usage { output_tokens, audio_output_tokens, ..reported.usage };
+        let bill = Bill::of(provider, &Reported { usage, ..reported }, is_limited);
+        Bill { amount: bill.amount + worst.reserve, ..bill }
     }
 
     /// Another try there would get the same. The breaker stays closed, because a request can provoke such a status, and
@@ -362,6 +378,18 @@ impl Candidate {
         self.is_out = self.tries > self.known.provider.retries || matches!(failure, Failure::TooLarge);
         self.outcome = Some(failure.outcome());
         Ok(())
+    }
+}
+
+fn warn_of_cost(provider: &ModelProvider, worst: WorstCase, seen: &Observed) {
+    let Billed::Known(bill) = seen.billed else { return };
+    let charged = worst.price.unwrap_or_default().of(worst.input_tokens, worst.output_tokens) + worst.reserve;
+    if bill.is_guess {
+        let hint = "add `price_above`, `tier_prices` or the prices of tools";
+        tracing::warn!(model = provider.model, "the cost of an answer is estimated: {hint}");
+    } else if seen.is_limited && bill.amount > charged {
+        let hint = "raise `reasoning_reserve` or `tool_reserve`";
+        tracing::warn!(model = provider.model, "an answer costs more than its worst case: {hint}");
     }
 }
 

@@ -13,6 +13,8 @@ use serde_json::Value;
 use crate::error::ModelError;
 use crate::fields::Fields;
 
+pub(crate) use parts::is_run_by_provider;
+
 /// What a provider's chat template may add to a prompt.
 const TEMPLATE_TOKENS: u64 = 64;
 /// The tokens that are counted for an image, and added for other parts that are not text. Their size says little about
@@ -26,6 +28,11 @@ pub(crate) trait Format: Sync {
 
     /// Whether a JSON object without an error is a whole answer. `results` is that of [`Size`].
     fn is_complete(&self, answer: &Fields, results: u64) -> bool;
+
+    /// Whether the provider bills nothing for this whole answer, although it reports a usage.
+    fn is_unbilled(&self, _answer: &[u8]) -> bool {
+        false
+    }
 
     /// The fields by which servers limit an answer. Each server obeys or refuses the first. Empty if there is no output.
     fn limit_fields(&self) -> &'static [&'static str] {
@@ -90,18 +97,29 @@ pub(crate) enum EventKind {
 }
 
 /// What decides the cost of a request, beside the limit of its output.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Size {
     pub(crate) input_tokens: u64,
     /// The choices or vectors that it asks for.
     pub(crate) results: u64,
     pub(crate) sends_audio: bool,
     pub(crate) wants_audio: bool,
+    /// Whether the provider works on it beyond any limit that it names, such as with tools of its own (R231).
+    pub(crate) is_unbounded: bool,
+    /// The ids of containers that it names (R232).
+    pub(crate) containers: Vec<String>,
 }
 
 impl Size {
-    const fn of(input_tokens: u64) -> Self {
-        Self { input_tokens, results: 1, sends_audio: false, wants_audio: false }
+    pub(crate) const fn of(input_tokens: u64) -> Self {
+        Self {
+            input_tokens,
+            results: 1,
+            sends_audio: false,
+            wants_audio: false,
+            is_unbounded: false,
+            containers: Vec::new(),
+        }
     }
 }
 
@@ -111,7 +129,9 @@ pub(crate) const fn of(endpoint: ModelEndpoint) -> &'static dyn Format {
         ModelEndpoint::Embeddings => &plain::Embeddings,
         ModelEndpoint::Responses => &responses::Responses,
         ModelEndpoint::Messages => &messages::Messages,
-        ModelEndpoint::CountTokens => &plain::TokenCount,
+        ModelEndpoint::CountTokens => &plain::TokenCount(&messages::Messages),
+        ModelEndpoint::ResponseTokens => &plain::TokenCount(&responses::Responses),
+        ModelEndpoint::Compaction => &responses::Compaction,
     }
 }
 

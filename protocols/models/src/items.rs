@@ -2,13 +2,14 @@
 //!
 //! By default, Vercel's AI SDK sends earlier items of a conversation only as references. Providers store nothing here, so
 //! the node puts the items in. Then their size is known, any provider can take the request, and no team gets the items
-//! of another. They are only in memory: a function that begins again brings them back with its replays.
+//! of another. They are only in memory: a function that begins again brings them back with its replays. An item
+//! whose job was erased is not used again (R217).
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use quorla_api::limits::{MODEL_ITEMS_BYTES_MAX, MODEL_REQUEST_BYTES_MAX};
-use quorla_api::{ModelEndpoint, TeamId};
+use quorla_api::{JobId, ModelEndpoint, TeamId};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -25,6 +26,15 @@ const ID_SHOWN_BYTES_MAX: usize = 200;
 #[derive(Default)]
 pub struct RecentItems(Mutex<Generations>);
 
+/// The request that an item has answered.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ItemSource {
+    /// Its job.
+    pub job: Option<JobId>,
+    /// How many erasures were finished when it arrived.
+    pub erasures: u64,
+}
+
 /// When the young items have half of the room, they replace the old ones. An item that is used is young again.
 #[derive(Default)]
 struct Generations {
@@ -35,7 +45,7 @@ struct Generations {
 
 #[derive(Clone)]
 enum Entry {
-    Item(Box<RawValue>),
+    Item(Box<RawValue>, ItemSource),
     /// Some servers repeat their ids. The newest item with this one may belong to another conversation.
     Ambiguous,
 }
@@ -52,24 +62,29 @@ struct ItemHead {
 
 impl RecentItems {
     /// Remembers the items of an answer, unless its request says that they won't be named.
-    pub fn remember(&self, team: TeamId, prompt: &Prompt, answer: &Answer) {
+    pub fn remember(&self, team: TeamId, source: ItemSource, prompt: &Prompt, answer: &Answer) {
         if prompt.endpoint() != ModelEndpoint::Responses || prompt.fields().raw("store") == Some("false") {
             return;
         }
         let items = serde_json::from_slice(&answer.body).map_or(Vec::new(), |Output { output }| output);
         for item in items {
             if let Ok(ItemHead { id }) = serde_json::from_str(item.get()) {
-                self.generations().add((team, id), item);
+                self.generations().add((team, id), item, source);
             }
         }
     }
 
-    /// Replaces the references in a request with their items.
+    /// Replaces the references in a request with their items. An item whose source `is_erased` counts as unknown.
     ///
     /// # Errors
     /// Status 400, if an item is not known, or the request becomes too large.
-    pub fn resolve(&self, team: TeamId, prompt: &mut Prompt) -> Result<(), ModelError> {
-        let input = prompt.fields().raw("input").filter(|_| prompt.endpoint() == ModelEndpoint::Responses);
+    pub fn resolve(
+        &self,
+        team: TeamId,
+        prompt: &mut Prompt,
+        is_erased: impl Fn(ItemSource) -> bool,
+    ) -> Result<(), ModelError> {
+        let input = prompt.fields().raw("input").filter(|_| prompt.endpoint().is_responses());
         let Some(mut input) = input.and_then(|input| serde_json::from_str::<Vec<Box<RawValue>>>(input).ok()) else {
             return Ok(());
         };
@@ -78,9 +93,11 @@ impl RecentItems {
             let Some(id) = reference(item) else { continue };
             let found = self.generations().find((team, id.clone()));
             *item = match found {
-                Some(Entry::Item(item)) => item,
+                Some(Entry::Item(item, source)) if !is_erased(source) => item,
                 Some(Entry::Ambiguous) => return Err(unresolved("Several items have had the id", &id)),
-                None => return Err(unresolved("This node has not lately passed on the item", &id)),
+                Some(Entry::Item(..)) | None => {
+                    return Err(unresolved("This node has not lately passed on the item", &id));
+                }
             };
             added_bytes += item.get().len();
             if added_bytes > MODEL_REQUEST_BYTES_MAX {
@@ -98,16 +115,16 @@ impl RecentItems {
 }
 
 impl Generations {
-    fn add(&mut self, key: (TeamId, String), item: Box<RawValue>) {
+    fn add(&mut self, key: (TeamId, String), item: Box<RawValue>, source: ItemSource) {
         match self.find(key.clone()) {
-            None => self.put(key, Entry::Item(item)),
-            Some(Entry::Item(known)) if known.get() == item.get() => {}
+            None => self.put(key, Entry::Item(item, source)),
+            Some(Entry::Item(known, _)) if known.get() == item.get() => self.put(key, Entry::Item(item, source)),
             Some(_) => self.put(key, Entry::Ambiguous),
         }
     }
 
     fn put(&mut self, key: (TeamId, String), item: Entry) {
-        let bytes = ENTRY_BYTES + key.1.len() + if let Entry::Item(json) = &item { json.get().len() } else { 0 };
+        let bytes = ENTRY_BYTES + key.1.len() + if let Entry::Item(json, _) = &item { json.get().len() } else { 0 };
         if bytes > MODEL_ITEMS_BYTES_MAX / 2 {
             return;
         }
@@ -160,7 +177,7 @@ mod tests {
 
     fn remember(items: &RecentItems, id: &str, bytes: usize) {
         let answer = json!({"output": [{"type": "reasoning", "id": id, "encrypted_content": "x".repeat(bytes)}]});
-        items.remember(TeamId::DEFAULT, &request(""), &Answer::whole(answer.to_string()));
+        items.remember(TeamId::DEFAULT, ItemSource::default(), &request(""), &Answer::whole(answer.to_string()));
     }
 
     #[test]
@@ -170,8 +187,9 @@ mod tests {
         for reference in [r#"{"type": "item_reference", "id": "rs"}"#, r#"{"id": "rs"}"#, r#"{"id": "a", "id": "rs"}"#]
         {
             let mut prompt = request(&format!(r#"{{"id": "own", "role": "user"}}, {reference}"#));
-            assert!(items.resolve(TeamId(7), &mut prompt).unwrap_err().message().contains("store: false"));
-            items.resolve(TeamId::DEFAULT, &mut prompt).unwrap();
+            assert!(items.resolve(TeamId(7), &mut prompt, |_| false).unwrap_err().message().contains("store: false"));
+            assert!(items.resolve(TeamId::DEFAULT, &mut prompt, |_| true).is_err(), "its job was erased");
+            items.resolve(TeamId::DEFAULT, &mut prompt, |_| false).unwrap();
             assert_eq!(prompt.fields().value("input")[1]["type"], "reasoning");
             assert!(prompt.worst_case(&ModelProvider::default()).input_tokens > 9_000);
         }
@@ -180,7 +198,7 @@ mod tests {
     #[test]
     fn an_id_that_a_provider_has_given_to_two_items_names_neither() {
         let items = RecentItems::default();
-        let resolved = || items.resolve(TeamId::DEFAULT, &mut request(r#"{"id": "rs"}"#));
+        let resolved = || items.resolve(TeamId::DEFAULT, &mut request(r#"{"id": "rs"}"#), |_| false);
         remember(&items, "rs", 1);
         remember(&items, "rs", 1);
         assert_eq!(resolved(), Ok(()), "a replay brings the same item");

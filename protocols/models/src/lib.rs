@@ -7,7 +7,8 @@
 //! providers  what this node knows of each provider         breaker   when one gets no requests
 //! exchange   one try, over HTTP (R92)                      stream    which events the caller gets, and when
 //! failure    why a try has failed, and whose fault that is error     errors in the shape that clients read
-//! answer     an answer, and its recording                  usage     its tokens, and their price
+//! answer     an answer, and its recording                  usage     its tokens
+//! price      what a try can cost, and has cost (R231)      containers  who may name a provider's container (R232)
 //! items      recent output items, which a request may name by their ids
 //! turn       a request without its instructions and tools
 //! ```
@@ -18,6 +19,7 @@
 
 mod answer;
 mod breaker;
+mod containers;
 mod error;
 mod exchange;
 mod failure;
@@ -25,16 +27,21 @@ mod fallback;
 mod fields;
 mod format;
 mod items;
+mod price;
 mod prompt;
 mod providers;
 mod stream;
+mod trial;
 mod turn;
 mod usage;
 
 pub use answer::Answer;
+pub use containers::ContainerKey;
 pub use error::ModelError;
 pub use fallback::{Billed, Charged, Host, Try, TryOutcome};
-pub use items::RecentItems;
+pub use items::{ItemSource, RecentItems};
+pub use price::Bill;
 pub use prompt::{Prompt, WorstCase};
 pub use providers::{ProviderReport, Providers};
+pub use trial::body_in_trial;
 pub use usage::Usage;

@@ -12,12 +12,12 @@ use serde_json::{Map, Value};
 use crate::error::ModelError;
 use crate::fields::{Fields, count};
 use crate::format::{self, Format, Size};
+use crate::price;
 
 /// The fields by which OpenRouter, LiteLLM and Anthropic let a request choose other models, at other prices.
 const OTHER_MODELS: [&str; 2] = ["models", "fallbacks"];
-/// Fields that choose a price, with the values that cost no more than leaving them out.
-const USUAL_PRICES: [(&str, &[&str]); 2] =
-    [("service_tier", &["auto", "default", "flex", "on_demand", "standard_only"]), ("speed", &["standard"])];
+/// Fields that choose a price.
+const TIER_FIELDS: [&str; 2] = ["service_tier", "speed"];
 /// xAI's limit of an answer does not count reasoning.
 const XAI_HOST: &str = "api.x.ai";
 const XAI_REASONING_RESERVE: u32 = 65_536;
@@ -32,8 +32,8 @@ pub struct Prompt {
     is_stream: bool,
     stream_options: Map<String, Value>,
     size: Size,
-    /// Of one choice. `None` if the request sets no limit.
-    output_tokens_max: Option<u64>,
+    /// The limits that the request sets for the output of one choice, by their fields.
+    limits: BTreeMap<&'static str, u64>,
     fields: Fields,
 }
 
@@ -46,6 +46,8 @@ pub struct WorstCase {
     pub output_tokens: u64,
     /// The highest of the provider's prices that can apply. `None` if it has none.
     pub price: Option<Price>,
+    /// What the provider's own tools may add.
+    pub reserve: Money,
 }
 
 /// How the body for a provider is made.
@@ -76,7 +78,12 @@ impl Prompt {
         }
         let format = format::of(endpoint);
         let size = format.measure(&fields, count(body.len()))?;
-        let limits = fields.counts(format.limit_fields())?;
+        let mut limits = BTreeMap::new();
+        for field in format.limit_fields() {
+            // A negative number means "no limit".
+            let limit = fields.read::<i64>(field, "a whole number")?.and_then(|limit| u64::try_from(limit).ok());
+            limits.extend(limit.map(|limit| (*field, limit)));
+        }
         Ok(Self {
             headers: BTreeMap::new(),
             endpoint,
@@ -84,8 +91,7 @@ impl Prompt {
             is_stream: format.assembly(1).is_some() && fields.read("stream", "true or false")?.unwrap_or(false),
             stream_options: fields.read("stream_options", "an object")?.unwrap_or_default(),
             size,
-            // A number below 1 means "no limit" to some servers.
-            output_tokens_max: limits.iter().copied().max().filter(|_| !limits.contains(&0)),
+            limits,
             fields,
         })
     }
@@ -142,7 +148,7 @@ impl Prompt {
         let (what, format, switch) = match self.endpoint {
             ModelEndpoint::Chat => ("chat completions", "chat", "Use a client for the format that they speak"),
             ModelEndpoint::Embeddings => ("OpenAI's embeddings", "chat", "Use another model"),
-            ModelEndpoint::Responses => (
+            ModelEndpoint::Responses | ModelEndpoint::ResponseTokens | ModelEndpoint::Compaction => (
                 "OpenAI's Responses",
                 "responses",
                 "Let the client use chat completions: set_default_openai_api(\"chat_completions\") in OpenAI's Agents \
@@ -168,8 +174,8 @@ impl Prompt {
         &self.fields
     }
 
-    pub(crate) const fn size(&self) -> Size {
-        self.size
+    pub(crate) const fn size(&self) -> &Size {
+        &self.size
     }
 
     pub(crate) fn has_output(&self) -> bool {
@@ -197,30 +203,33 @@ impl Prompt {
         let usual_reserve = if provider.host().ends_with(XAI_HOST) { XAI_REASONING_RESERVE } else { 0 };
         let reserve = provider.reasoning_reserve.unwrap_or(usual_reserve);
         let of_choice = if self.has_output() { self.limit_at(provider).saturating_add(reserve.into()) } else { 0 };
-        let Size { input_tokens, results, sends_audio, wants_audio } = self.size;
-        let inputs = [
-            provider.cache_write_price,
-            provider.long_cache_write_price,
-            provider.audio_input_price.filter(|_| sends_audio),
-        ];
-        let price = provider.price.map(|price| Price {
-            input: inputs.into_iter().flatten().fold(price.input, Money::max),
-            output: provider.audio_output_price.filter(|_| wants_audio).unwrap_or_default().max(price.output),
-        });
+        let tiers = TIER_FIELDS.into_iter().filter_map(|field| self.fields.value(field).as_str().map(str::to_owned));
+        let price = price::highest(provider, &self.size, &tiers.collect::<Vec<_>>());
         WorstCase {
-            input_tokens: input_tokens.min(CHARGED_TOKENS_MAX),
-            output_tokens: of_choice.saturating_mul(results).min(CHARGED_TOKENS_MAX),
-            price: if self.endpoint == ModelEndpoint::CountTokens { Some(Price::default()) } else { price },
+            input_tokens: self.size.input_tokens.min(CHARGED_TOKENS_MAX),
+            output_tokens: of_choice.saturating_mul(self.size.results).min(CHARGED_TOKENS_MAX),
+            price: if self.endpoint.counts_tokens() { Some(Price::default()) } else { price },
+            reserve: provider.tool_reserve.filter(|_| self.size.is_unbounded).unwrap_or_default(),
         }
     }
 
-    /// Refuses what would cost more than the worst case at the provider's price.
-    pub(crate) fn check_under_budget(&self) -> Result<(), ModelError> {
-        for (field, usual) in USUAL_PRICES {
-            if self.fields.read::<String>(field, "a text")?.is_some_and(|value| !usual.contains(&value.as_str())) {
-                let message = format!("a budget applies, and the price of this `{field}` is not known: leave it out");
-                return Err(ModelError::invalid(field, message));
+    /// R231: refuses what could cost more than the worst case at this provider.
+    pub(crate) fn check_under_budget(&self, provider: &ModelProvider) -> Result<(), ModelError> {
+        let refuse = |field: &str, why: &str| Err(ModelError::invalid(field, format!("a budget applies, and {why}")));
+        for field in TIER_FIELDS {
+            if self.fields.read::<String>(field, "a text")?.is_some_and(|tier| !price::knows_tier(provider, &tier)) {
+                let cure = "Leave it out, or ask an administrator to add it to the model's `tier_prices`";
+                return refuse(field, &format!("the price of this `{field}` is not known. {cure}"));
             }
+        }
+        // In Anthropic's format, such a request only fills the cache.
+        if let Some((field, _)) = self.limits.iter().find(|(_, limit)| **limit == 0 && !self.endpoint.is_anthropic()) {
+            return refuse(field, &format!("some servers take 0 in `{field}` as no limit. Ask for at least 1 token"));
+        }
+        if self.size.is_unbounded && provider.tool_reserve.is_none() {
+            let why = "nothing limits the cost of a tool that the provider runs, or of a compaction. Leave it out, or ask an \
+                       administrator to give the model a `tool_reserve`";
+            return refuse("tools", why);
         }
         Ok(())
     }
@@ -240,24 +249,22 @@ impl Prompt {
         fields.to_json()
     }
 
+    /// Keeps each limit that the caller has set. Any that is added is the lowest of those.
     fn limit(&self, fields: &mut Fields, provider: &ModelProvider) {
-        let limits = self.format().limit_fields();
-        if self.output_tokens_max.is_none() {
-            limits
-                .iter()
-                .filter(|field| self.fields.has(field))
-                .for_each(|field| fields.set(field, provider.max_tokens));
-        }
+        let names = self.format().limit_fields();
+        let lowest = self.limits.values().copied().min().unwrap_or(provider.max_tokens.into());
+        let lifted = names.iter().filter(|field| self.fields.has(field) && !self.limits.contains_key(**field));
+        lifted.for_each(|field| fields.set(field, lowest));
         // A server may ignore all limits but the first.
-        if !self.fields.has(limits[0]) {
+        if !self.fields.has(names[0]) {
             // Some servers refuse a request that has both.
             fields.remove("max_completion_tokens");
-            fields.set(self.format().limit_field(provider), self.limit_at(provider));
+            fields.set(self.format().limit_field(provider), lowest);
         }
     }
 
     fn limit_at(&self, provider: &ModelProvider) -> u64 {
-        self.output_tokens_max.unwrap_or(provider.max_tokens.into())
+        self.limits.values().copied().max().unwrap_or(provider.max_tokens.into())
     }
 }
 
@@ -306,7 +313,13 @@ mod tests {
             (r#", "max_completion_tokens": 7"#, "http://a", 7, r#"{"max_tokens":7,"messages""#),
             (r#", "max_completion_tokens": 7"#, "https://api.openai.com", 7, r#"{"max_completion_tokens":7,"me"#),
             (r#", "n_predict": 1"#, "http://a", 1, r#""max_tokens":1,"#),
-            (r#", "max_tokens": 7, "n_predict": -1"#, "http://a", 100, r#""n_predict":100"#),
+            (
+                r#", "max_tokens": 7, "n_predict": -1"#,
+                "http://a",
+                7,
+                r#""max_tokens":7,"messages":[],"model":"own","n_predict":7"#,
+            ),
+            (r#", "max_tokens": -1"#, "http://a", 100, r#""max_tokens":100"#),
         ] {
             assert_eq!(chat(more).unwrap().worst_case(&provider(url)).output_tokens, output_tokens, "{more}");
             assert!(sent(more, url, true).contains(limit), "{more}: {}", sent(more, url, true));
@@ -331,7 +344,41 @@ mod tests {
         assert!(chat(r#", "models": ["dear"]"#).unwrap_err().message().contains("`models`"));
         for (tier, fits) in [("null", true), (r#""flex""#, true), (r#""priority""#, false), ("1", false)] {
             let prompt = chat(&format!(r#", "service_tier": {tier}"#)).unwrap();
-            assert_eq!(prompt.check_under_budget().is_ok(), fits, "{tier}");
+            assert_eq!(prompt.check_under_budget(&provider("http://a")).is_ok(), fits, "{tier}");
+        }
+    }
+
+    #[test]
+    fn a_limit_of_zero_is_kept_where_it_fills_a_cache_and_refused_elsewhere() {
+        let plain = provider("http://a");
+        let warming = other(ModelEndpoint::Messages, r#""max_tokens": 0"#).unwrap();
+        assert_eq!((warming.check_under_budget(&plain), warming.worst_case(&plain).output_tokens), (Ok(()), 0));
+        assert!(String::from_utf8(warming.body_for(&plain, LIMITED)).unwrap().contains(r#""max_tokens":0"#));
+        assert!(chat(r#", "max_tokens": 0"#).unwrap().check_under_budget(&plain).is_err());
+    }
+
+    #[test]
+    fn under_a_budget_the_providers_own_tools_need_a_reserve() {
+        use ModelEndpoint::{Chat, Compaction, CountTokens, Messages, Responses};
+        let plain = provider("http://a");
+        let reserving = ModelProvider { tool_reserve: Some(Money::whole(1)), ..plain.clone() };
+        for (endpoint, more, is_unbounded) in [
+            (Chat, r#""web_search_options": {}"#, true),
+            (Chat, r#""tools": [{"type": "browser_search"}]"#, true),
+            (Chat, r#""tools": [{"type": "function"}]"#, false),
+            (Responses, r#""tools": [{"type": "image_generation"}]"#, true),
+            (Responses, r#""tools": [{"type": "shell", "environment": {"type": "container_auto"}}]"#, true),
+            (Responses, r#""tools": [{"type": "shell"}, {"type": "tool_search", "execution": "client"}]"#, false),
+            (Compaction, r#""tools": []"#, true),
+            (Messages, r#""mcp_servers": [{"url": "a"}]"#, true),
+            (Messages, r#""tools": [{"type": "web_search_20260318"}]"#, true),
+            (Messages, r#""tools": [{"type": "bash_20250124"}, {"name": "own"}]"#, false),
+            (CountTokens, r#""tools": [{"type": "web_search_20260318"}]"#, false),
+        ] {
+            let prompt = other(endpoint, more).unwrap();
+            assert_eq!(prompt.check_under_budget(&plain).is_err(), is_unbounded, "{more}");
+            assert_eq!(prompt.check_under_budget(&reserving), Ok(()));
+            assert_eq!(prompt.worst_case(&reserving).reserve, Money::whole(is_unbounded.into()), "{more}");
         }
     }
 
@@ -402,8 +449,9 @@ mod tests {
             (Responses, r#""background": true"#, "background"),
             (Responses, r#""input": [{"content": [{"type": "input_file", "file_id": "f"}]}]"#, "file_id"),
             (Responses, r#""tools": [{"type": "file_search", "vector_store_ids": ["v"]}]"#, "vector_store_ids"),
-            (Responses, r#""tools": [{"type": "code_interpreter", "container": "c"}]"#, "container"),
-            (Messages, r#""container": "c""#, "container"),
+            (Messages, r#""container": {"skills": [{"type": "custom", "skill_id": "s"}]}"#, "skills"),
+            (ModelEndpoint::Compaction, r#""previous_response_id": "r""#, "previous_response_id"),
+            (ModelEndpoint::ResponseTokens, r#""conversation": "c""#, "conversation"),
             (Messages, r#""tools": [{"type": "advisor", "model": "dear"}]"#, "another model"),
             (Responses, r#""tools": [{"type": "shell", "environment": {"skills": [{"skill_id": "s"}]}}]"#, "skill_id"),
             (Responses, r#""tools": [{"type": "image_generation", "input_image_mask": {"file_id": "f"}}]"#, "file_id"),

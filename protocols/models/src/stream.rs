@@ -9,7 +9,7 @@ use crate::answer::Answer;
 use crate::failure::Failure;
 use crate::fields::is_set;
 use crate::format::{Assembly, EventKind};
-use crate::usage::Usage;
+use crate::usage::{BESIDE_USAGE, Reported};
 
 /// Where providers put the usage in an event.
 const USAGE_PATHS: [&str; 5] = ["/usage", "/message/usage", "/response/usage", "/choices/0/usage", "/x_groq/usage"];
@@ -32,14 +32,6 @@ pub(crate) struct Events {
     /// Whether no content has come since the usage.
     is_usage_current: bool,
     is_usage_final: bool,
-}
-
-/// The usage of a try so far.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Reported {
-    pub(crate) usage: Usage,
-    /// Otherwise only its input is known.
-    pub(crate) is_final: bool,
 }
 
 impl Events {
@@ -113,8 +105,7 @@ impl Events {
     }
 
     pub(crate) fn reported(&self) -> Option<Reported> {
-        let usage = Usage::read(&Some(&self.usage).filter(|usage| !usage.is_empty())?.clone().into(), true)?;
-        Some(Reported { usage, is_final: self.is_usage_final })
+        Reported::read(&Some(&self.usage).filter(|usage| !usage.is_empty())?.clone().into(), true, self.is_usage_final)
     }
 
     pub(crate) fn into_answer(mut self) -> Result<Answer, Failure> {
@@ -128,6 +119,10 @@ impl Events {
     }
 
     fn add_usage(&mut self, event: &Value) -> bool {
+        for field in BESIDE_USAGE {
+            let found = [&event[field], &event["response"][field]].into_iter().find(|value| is_set(value));
+            self.usage.extend(found.map(|value| (field.to_owned(), value.clone())));
+        }
         let Some(usage) = USAGE_PATHS.iter().find_map(|path| event.pointer(path)?.as_object()) else { return false };
         // Such an event may move tokens from one part of the input to another, so its zeros are meant.
         let splits_input = CACHE_FIELDS.iter().any(|field| usage.get(*field).and_then(Value::as_u64) > Some(0));

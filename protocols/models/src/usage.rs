@@ -1,10 +1,12 @@
-//! The tokens that a provider reports, in any of the known spellings, and what they cost.
+//! The tokens that a provider reports, in any of the known spellings.
 
 use quorla_api::limits::CHARGED_TOKENS_MAX;
-use quorla_api::{ModelProvider, Money, Price};
 use serde_json::Value;
 
 use crate::fields::items;
+
+/// The fields that OpenAI has beside `usage`, and that decide the cost too.
+pub(crate) const BESIDE_USAGE: [&str; 2] = ["service_tier", "tool_usage"];
 
 /// The tokens that a provider has reported.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -25,6 +27,22 @@ pub struct Usage {
     pub reasoning_tokens: u64,
     /// Of audio in the answer.
     pub audio_output_tokens: u64,
+    /// What its tool for images has read, beside the prompt.
+    pub image_input_tokens: u64,
+    /// What that tool has made, beside the answer.
+    pub image_output_tokens: u64,
+    /// How many web searches it bills.
+    pub searches: u64,
+}
+
+/// The usage of a try so far.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reported {
+    pub(crate) usage: Usage,
+    /// The `speed` or `service_tier` that has served it.
+    pub(crate) tier: Option<String>,
+    /// Otherwise only its input is known.
+    pub(crate) is_final: bool,
 }
 
 impl Usage {
@@ -57,6 +75,9 @@ impl Usage {
             output_tokens,
             reasoning_tokens: output_detail("reasoning_tokens").max(output_detail("thinking_tokens")),
             audio_output_tokens: output_detail("audio_tokens"),
+            image_input_tokens: any(&["/tool_usage/image_gen/input_tokens"]),
+            image_output_tokens: any(&["/tool_usage/image_gen/output_tokens"]),
+            searches: any(&["/tool_usage/web_search/num_requests", "/server_tool_use/web_search_requests"]),
         };
         // Anthropic bills the summary of a long conversation beside its totals.
         let summaries = items(&usage["iterations"]).iter().filter(|iteration| iteration["type"] == "compaction");
@@ -67,34 +88,29 @@ impl Usage {
             all.long_cache_write_tokens = all.long_cache_write_tokens.saturating_add(summary.long_cache_write_tokens);
             all.output_tokens = all.output_tokens.saturating_add(summary.output_tokens);
         }
-        (1..=CHARGED_TOKENS_MAX).contains(&all.input_tokens.max(all.output_tokens)).then_some(all)
+        (1..=CHARGED_TOKENS_MAX).contains(&all.all_input_tokens().max(all.all_output_tokens())).then_some(all)
     }
 
-    /// What a provider charges for it; nothing if it has no price.
+    /// Of the prompt and of tools.
     #[must_use]
-    pub fn cost_at(self, provider: &ModelProvider) -> Money {
-        let Some(price) = provider.price else { return Money::ZERO };
-        let long_price = provider.long_cache_write_price.or(provider.cache_write_price);
-        let inputs = [
-            (self.cached_tokens, provider.cached_input_price),
-            (self.long_cache_write_tokens, long_price),
-            (self.cache_write_tokens.saturating_sub(self.long_cache_write_tokens), provider.cache_write_price),
-            (self.audio_input_tokens, provider.audio_input_price),
-        ];
-        let outputs = [(self.audio_output_tokens, provider.audio_output_price)];
-        cost(self.input_tokens, price.input, &inputs) + cost(self.output_tokens, price.output, &outputs)
+    pub const fn all_input_tokens(self) -> u64 {
+        self.input_tokens.saturating_add(self.image_input_tokens)
+    }
+
+    /// Of the answer and of tools.
+    #[must_use]
+    pub const fn all_output_tokens(self) -> u64 {
+        self.output_tokens.saturating_add(self.image_output_tokens)
     }
 }
 
-/// The cost of all tokens, of which some have prices of their own. None is counted twice.
-fn cost(mut tokens: u64, usual: Money, special: &[(u64, Option<Money>)]) -> Money {
-    let of = |tokens, input| Price { input, output: Money::ZERO }.of(tokens, 0);
-    let mut sum = Money::ZERO;
-    for (some, price) in special.iter().filter_map(|(some, price)| Some((*some, (*price)?))) {
-        sum += of(some.min(tokens), price);
-        tokens = tokens.saturating_sub(some);
+impl Reported {
+    /// From the field `usage`, to which the fields [`BESIDE_USAGE`] were added.
+    pub(crate) fn read(usage: &Value, has_output: bool, is_final: bool) -> Option<Self> {
+        let speed = usage["speed"].as_str().filter(|speed| *speed != "standard");
+        let tier = speed.or(usage["service_tier"].as_str()).filter(|tier| !tier.is_empty());
+        Usage::read(usage, has_output).map(|usage| Self { usage, tier: tier.map(str::to_owned), is_final })
     }
-    sum + of(tokens, usual)
 }
 
 #[cfg(test)]
@@ -118,43 +134,6 @@ mod tests {
         ] {
             let read = Usage::read(&usage, has_output);
             assert_eq!(read.map(|read| [read.input_tokens, read.output_tokens]), tokens, "{usage}");
-        }
-    }
-
-    #[test]
-    fn each_kind_of_token_has_its_price_in_each_spelling() {
-        let price = |whole| Some(Money::whole(whole));
-        let plain = ModelProvider {
-            price: Some(Price { input: Money::whole(10), output: Money::whole(100) }),
-            ..ModelProvider::default()
-        };
-        let provider = ModelProvider {
-            cached_input_price: price(1),
-            cache_write_price: price(12),
-            long_cache_write_price: price(20),
-            audio_input_price: price(40),
-            audio_output_price: price(300),
-            ..plain.clone()
-        };
-        let chat = |more: &str| format!(r#"{{"prompt_tokens": 10, "completion_tokens": 1, {more}}}"#);
-        let other = |more: &str| format!(r#"{{"input_tokens": 10, "output_tokens": 1, {more}}}"#);
-        let written = r#""cache_creation_input_tokens": 5, "cache_creation": {"ephemeral_1h_input_tokens": 2}"#;
-        let summary = r#""iterations": [{"type": "compaction", "input_tokens": 10, "output_tokens": 1}]"#;
-        for (usage, millionths, at_plain_prices) in [
-            (chat(r#""prompt_tokens_details": {"cached_tokens": 4}"#), 164, 200),
-            (chat(r#""prompt_cache_hit_tokens": 4, "prompt_cache_miss_tokens": 6"#), 164, 200),
-            (chat(r#""prompt_tokens_details": {"cached_tokens": 99}"#), 110, 200),
-            (chat(r#""prompt_tokens_details": {"audio_tokens": 1}"#), 230, 200),
-            (chat(r#""completion_tokens_details": {"audio_tokens": 1}"#), 400, 200),
-            (other(r#""input_tokens_details": {"cached_tokens": 4, "cache_write_tokens": 1}"#), 166, 200),
-            (other(r#""cache_read_input_tokens": 4"#), 204, 240),
-            (other(written), 276, 250),
-            (other(summary), 400, 400),
-            (other(&summary.replace("}]", &format!(", {written}}}]"))), 476, 450),
-        ] {
-            let read = Usage::read(&serde_json::from_str(&usage).unwrap(), true).unwrap();
-            let expected = [millionths, at_plain_prices].map(Money::millionths);
-            assert_eq!([read.cost_at(&provider), read.cost_at(&plain)], expected, "{usage}");
         }
     }
 }

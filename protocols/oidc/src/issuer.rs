@@ -11,9 +11,10 @@ use reqwest::Client;
 use serde_json::Value;
 use tokio::time::{Instant, sleep_until};
 
+use crate::application::Application;
 use crate::cache::{Cache, Digest};
 use crate::fetch::{ProviderError, discover, endpoint, fetch_json};
-use crate::token::{Expected, Keys, SKEW_SECONDS, TokenFault};
+use crate::token::{Keys, SKEW_SECONDS, TokenFault, invalid, seconds};
 
 /// The age at which keys are fetched again. A key that the provider has withdrawn works at most this long.
 const KEYS_LIFE: Duration = Duration::from_secs(60);
@@ -75,25 +76,25 @@ impl Issuer {
         Self { identifier: identifier.to_owned(), known: Mutex::default(), fetcher: Default::default() }
     }
 
-    /// The user of a token for this audience. It waits for the provider only if no known key fits.
-    pub async fn user(&self, token: &str, audience: &str) -> Result<User, UserRefusal> {
-        let digest = Digest::of(audience, token);
+    /// The user of a token for this application. It waits for the provider only if no known key fits.
+    pub async fn user(&self, token: &str, application: Application<'_>) -> Result<User, UserRefusal> {
+        let digest = Digest::of(application.audience, token);
         if let Some(user) = self.known().cache.find(digest, get_current_timestamp()) {
             return Ok(user);
         }
         let arrived = Instant::now();
-        let mut verified = self.verify(token, audience, digest);
+        let mut verified = self.verify(token, application, digest);
         let lacks_key = |verified: &Result<User, TokenFault>| {
             matches!(verified, Err(TokenFault::UnknownKey | TokenFault::WrongSignature))
         };
         if lacks_key(&verified) {
             // A fetch that is under way may bring the key, without the pause before the next one.
             drop(self.fetcher.lock().await);
-            verified = self.verify(token, audience, digest);
+            verified = self.verify(token, application, digest);
         }
         if lacks_key(&verified) {
             Box::pin(self.fetch_after(arrived)).await;
-            verified = self.verify(token, audience, digest);
+            verified = self.verify(token, application, digest);
         }
         verified.map_err(|fault| match self.known().error.clone() {
             Some(error) if fault == TokenFault::UnknownKey => UserRefusal::Provider(error),
@@ -114,10 +115,11 @@ impl Issuer {
         self.known().error.is_none()
     }
 
-    fn verify(&self, token: &str, audience: &str, digest: Digest) -> Result<User, TokenFault> {
+    fn verify(&self, token: &str, application: Application<'_>, digest: Digest) -> Result<User, TokenFault> {
         let keys = Arc::clone(&self.known().keys);
-        let expected = Expected { issuer: &self.identifier, audience, required: &["iss", "aud", "exp"] };
-        let user = User::of(&keys.verify(token, expected)?)?;
+        let claims = keys.claims(token, &self.identifier, &["iss", "exp"])?;
+        application.check(&claims)?;
+        let user = User::of(&claims)?;
         let mut known = self.known();
         // Its key may have been withdrawn meanwhile.
         if Arc::ptr_eq(&keys, &known.keys) {
@@ -164,13 +166,11 @@ impl User {
     }
 
     fn of(claims: &Value) -> Result<Self, TokenFault> {
-        let invalid = |fault: &str| TokenFault::Invalid(fault.to_owned());
         // Servers drop the spaces around the value of a header, so two users could become one.
         let is_usable = |sub: &&str| (1..=SUBJECT_BYTES_MAX).contains(&sub.len()) && sub.trim() == *sub;
         let subject = claims["sub"].as_str().filter(is_usable).ok_or_else(|| invalid("has no valid claim sub"))?;
-        let expires = claims["exp"].as_f64().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-        let expires = expires.ok_or_else(|| invalid("has a malformed claim exp"))?;
-        Ok(Self { subject: subject.into(), until_seconds: expires.as_secs().saturating_add(SKEW_SECONDS) })
+        let expires = seconds(claims, "exp")?.unwrap_or_default();
+        Ok(Self { subject: subject.into(), until_seconds: expires.saturating_add(SKEW_SECONDS) })
     }
 }
 

@@ -32,7 +32,7 @@ const PROBE_AFTER: Duration = Duration::from_secs(60);
 
 pub(crate) async fn dial(job: &JobProxy, host: &AllowedHost, port: u16) -> Result<Metered, Problem> {
     let meter = &job.shared.meter;
-    if !host.is_within(&job.shared.hosts) {
+    if !job.shared.may_name(host) {
         return Err(meter.refuse(Some(host), HostRefusal::NotListed, None));
     }
     meter.check_bytes(host)?;
@@ -42,7 +42,7 @@ pub(crate) async fn dial(job: &JobProxy, host: &AllowedHost, port: u16) -> Resul
     };
     let dialling = async {
         let found = look_up(job, host.host()).await.map_err(|error| failed(error.to_string()))?;
-        let allowed = allowed_among(&found, &job.shared.node.settings.allowed_ranges);
+        let allowed = allowed_among(&found, job.shared.allowed_ranges());
         if allowed.is_empty() {
             let address = found.first().map(|address| ranges::destination(*address).to_string());
             return Err(meter.refuse(Some(host), HostRefusal::PrivateAddress, address));

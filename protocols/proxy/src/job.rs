@@ -62,7 +62,8 @@ pub(crate) struct OfNode {
 #[derive(Debug)]
 pub(crate) struct OfJob {
     pub(crate) node: Arc<OfNode>,
-    pub(crate) hosts: Vec<AllowedHost>,
+    hosts: Vec<AllowedHost>,
+    is_public: bool,
     pub(crate) lookups: Arc<Semaphore>,
     pub(crate) meter: Arc<Meter>,
 }
@@ -78,9 +79,30 @@ impl Proxy {
     /// The proxy for an attempt that may reach these hosts.
     #[must_use]
     pub fn for_job(&self, hosts: Vec<AllowedHost>) -> JobProxy {
+        self.for_attempt(hosts, false)
+    }
+
+    /// The proxy for an attempt that may reach only public addresses: those of these hosts, or all if there are none (R208).
+    #[must_use]
+    pub fn for_public(&self, hosts: Vec<AllowedHost>) -> JobProxy {
+        self.for_attempt(hosts, true)
+    }
+
+    fn for_attempt(&self, hosts: Vec<AllowedHost>, is_public: bool) -> JobProxy {
         let meter = Arc::new(Meter::new(self.0.settings.bytes_per_hour));
         let lookups = Arc::new(Semaphore::new(JOB_LOOKUPS_MAX));
-        JobProxy { shared: Arc::new(OfJob { node: Arc::clone(&self.0), hosts, lookups, meter }) }
+        JobProxy { shared: Arc::new(OfJob { node: Arc::clone(&self.0), hosts, is_public, lookups, meter }) }
+    }
+}
+
+impl OfJob {
+    pub(crate) fn may_name(&self, host: &AllowedHost) -> bool {
+        (self.is_public && self.hosts.is_empty()) || host.is_within(&self.hosts)
+    }
+
+    /// The addresses that it may reach although they are not public.
+    pub(crate) fn allowed_ranges(&self) -> &[AddressRange] {
+        if self.is_public { &[] } else { &self.node.settings.allowed_ranges }
     }
 }
 

@@ -33,7 +33,10 @@ async fn head(stream: &mut Client) -> String {
 
 impl Rig {
     async fn new(settings: ProxySettings, port: u16) -> Self {
-        let job = Proxy::new(settings).for_job(vec![format!("localhost:{port}").parse().unwrap()]);
+        Self::of(Proxy::new(settings).for_job(vec![format!("localhost:{port}").parse().unwrap()])).await
+    }
+
+    async fn of(job: JobProxy) -> Self {
         let (listener, _) = listen().await;
         let address = listener.local_addr().unwrap();
         tokio::spawn(job.clone().serve(listener));
@@ -70,6 +73,17 @@ async fn a_tunnel_passes_early_bytes_and_half_closes_and_is_counted() {
         rig.job.used(),
         NetworkUse { connections: 1, sent_bytes: 5, received_bytes: 10, ..NetworkUse::default() }
     );
+}
+
+#[tokio::test]
+async fn the_network_public_takes_any_host_and_no_private_address_that_the_node_allows() {
+    let (_server, port) = listen().await;
+    let listed = vec!["a.example".parse().unwrap()];
+    for (hosts, reason) in [(Vec::new(), HostRefusal::PrivateAddress), (listed, HostRefusal::NotListed)] {
+        let rig = Rig::of(Proxy::new(settings()).for_public(hosts)).await;
+        assert!(rig.status_of(&format!("CONNECT 127.0.0.1:{port}")).await.contains("403"));
+        assert_eq!(rig.job.used().refused[0].reason, reason);
+    }
 }
 
 #[tokio::test]

@@ -46,7 +46,7 @@ use super::oom_score;
 use super::separation::{Separation, SeparationSettings};
 use super::spec::ProcessSpec;
 use super::sys::SLOTS_MAX;
-use super::users::Users;
+use super::users::{DefaultUser, Users};
 pub use abilities::Abilities;
 pub use attempt::{Attempt, Killer};
 pub use caches::{Cache, CacheBounds, Caches};
@@ -90,8 +90,8 @@ pub struct Settings {
     pub cgroups: CgroupSettings,
     /// The users that attempts may run as.
     pub users: Users,
-    /// The user of attempts that name none. `None` is the node's own user, who can read the node's keys.
-    pub default_user: Option<String>,
+    /// The user of attempts that name none.
+    pub default_user: DefaultUser,
     /// The `PATH` of attempts that have no sandbox and set none. `None` means the usual directories.
     pub path: Option<String>,
     /// How long an attempt whose processes have ended waits for the disk. [`SETTLE_MAX`], except in tests.
@@ -307,10 +307,22 @@ async fn test_separation(settings: &Settings, directories: &Path) -> Separation 
     let Some(wanted) = settings.separation.clone() else { return Separation::none() };
     let directories = directories.to_owned();
     let default_user = settings.default_user.clone();
-    let test = move || Separation::test(&wanted, &directories, default_user.as_deref());
+    let test = move || Separation::test(&wanted, &directories, &default_user);
     let found = tokio::task::spawn_blocking(test).await.expect("testing the machine does not panic");
     if let Err(why) = found.team_uids() {
         tracing::info!(why, "teams get no users of their own on this node");
+    }
+    if let Some(why) = found.why_no_jobs() {
+        tracing::warn!("{why}");
+    } else if found.sandboxes_all() {
+        tracing::info!(
+            "this node can't change users, so every job gets a sandbox, in which it can't read the node's keys"
+        );
+    } else if found.lacks_landlock() {
+        tracing::warn!("jobs of one user can read each other's secrets: the kernel lacks the Landlock of Linux 5.19");
+    }
+    if let Some(shared) = found.why_one_team() {
+        tracing::info!(shared, "this node can't keep teams apart, so it takes only jobs of the team default");
     }
     match found.sandboxes().map(|sandboxes| sandboxes.why_no_images()) {
         Err(why) => tracing::info!(why, "jobs with a sandbox can't run on this node"),

@@ -19,12 +19,12 @@ pub(super) const FENCE: &str = "QUORLA_FENCE";
 pub const RESERVED: [&str; 6] =
     ["QUORLA_JOB_ID", "QUORLA_ATTEMPT", FENCE, "QUORLA_ARRAY_INDEX", "QUORLA_DEADLINE", "QUORLA_NODE"];
 
-/// `NAME=value` for every variable, each name once. `HOME` defaults to the working directory, so that what a
-/// program writes there goes where its other files go. `own` is the directory in which the program finds `quorla`.
+/// `NAME=value` for every variable, each name once. `home` is the default of `HOME`.
+/// `own` is the directory in which the program finds `quorla`.
 pub(super) fn environment(
     identity: &Identity,
     named: &BTreeMap<String, String>,
-    directory: &Path,
+    home: &Path,
     own: Option<&str>,
 ) -> Vec<Vec<u8>> {
     let mut variables: Vec<Vec<u8>> = identity_variables(identity);
@@ -33,7 +33,7 @@ pub(super) fn environment(
         variables.push(variable(name, value.as_bytes()));
     }
     let path = with_own(PATH_DEFAULT, own);
-    let home = directory.as_os_str().as_bytes();
+    let home = home.as_os_str().as_bytes();
     for (name, value) in [(PATH, path.as_bytes()), ("HOME", home), ("LANG", LANG_DEFAULT.as_bytes())] {
         if !named.contains_key(name) {
             variables.push(variable(name, value));

@@ -6,7 +6,8 @@
 //! gone. The two talk over one socket ([`wire`]); the children's ends of the pipes travel over it too, so output
 //! never passes through the warden.
 //!
-//! [`separation`] chooses the user of an attempt, and whether it gets a [`sandbox`].
+//! [`separation`] chooses the user of an attempt, and whether it gets a [`sandbox`]. Without one, it gets the cheaper
+//! `enclosure`. The [`firewall`] closes the ports of instances to other teams.
 //!
 //! This crate knows nothing of jobs, leases as such, the ledger, or the wall clock. Invariants:
 //! - an attempt that was reported as ended has left no process behind (as far as the warden may kill it);
@@ -17,7 +18,9 @@
 pub mod agent;
 pub mod cgroup;
 mod children;
+mod enclosure;
 pub mod environment;
+pub mod firewall;
 pub mod mask;
 pub mod metrics;
 mod oom_score;

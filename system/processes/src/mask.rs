@@ -33,12 +33,28 @@ pub struct Mask {
 impl Mask {
     /// `None` if there is nothing to hide.
     pub fn new<'v>(values: impl Iterator<Item = &'v SecretValue>) -> Option<Self> {
+        Self::of_forms(values, |_, _| true)
+    }
+
+    /// Finds only whole values of at least this length. `None` if there are none. Parts don't count: files of libraries have
+    /// `-----BEGIN PRIVATE KEY-----` too.
+    pub fn of_whole<'v>(values: impl Iterator<Item = &'v SecretValue>, bytes_min: usize) -> Option<Self> {
+        Self::of_forms(values, |value, form| value.len() >= bytes_min && form.len() >= value.len())
+    }
+
+    /// `counts` gets a value and one of its forms.
+    fn of_forms<'v>(
+        values: impl Iterator<Item = &'v SecretValue>,
+        counts: impl Fn(&str, &str) -> bool,
+    ) -> Option<Self> {
         let mut found: BTreeMap<Vec<u8>, bool> = BTreeMap::new();
         // Shells drop the blanks around a value, and many programs change or escape its line breaks.
         for value in values.map(|value| value.expose().trim()).filter(|value| !value.is_empty()) {
             let lines = value.lines().map(str::trim).filter(|line| line.len() >= LINE_BYTES_MIN);
-            found.extend(lines.chain([value, &forms::in_json(value)]).map(|plain| (Vec::from(plain), true)));
-            for form in forms::encoded(value) {
+            let json = forms::in_json(value);
+            let plain = lines.chain([value, json.as_str()]).filter(|plain| counts(value, plain));
+            found.extend(plain.map(|plain| (Vec::from(plain), true)));
+            for form in forms::encoded(value).into_iter().filter(|form| counts(value, form)) {
                 found.entry(form.into_bytes()).or_insert(false);
             }
         }
@@ -103,6 +119,16 @@ impl Mask {
     pub fn finds(&self, bytes: &[u8], secret_bytes_min: usize) -> bool {
         let mut found = self.searcher.find_overlapping_iter(bytes);
         found.any(|found| found.len() >= secret_bytes_min && self.is_plain[found.pattern().as_usize()])
+    }
+
+    /// Whether the bytes contain a secret in any of its forms.
+    pub fn is_in(&self, bytes: &[u8]) -> bool {
+        self.searcher.is_match(bytes)
+    }
+
+    /// The length of the longest form.
+    pub fn form_bytes_max(&self) -> usize {
+        self.searcher.max_pattern_len()
     }
 
     fn begins_longer_pattern(&self, bytes: &[u8]) -> bool {

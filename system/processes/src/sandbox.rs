@@ -25,8 +25,8 @@ use super::warden;
 use super::wire::Spawn;
 use machine::Machine;
 pub use network::{NODE_FETCH, SandboxNetwork};
-pub(super) use passage::{ClosedDirectory, passage};
-pub(super) use plan::{Plan, Preparation};
+pub(super) use passage::{ClosedDirectory, passage, reopen};
+pub(super) use plan::{Plan, Preparation, c_path};
 pub(super) use wall::Wall;
 
 /// The variable that tells a program that it is in a sandbox.
@@ -35,6 +35,8 @@ pub const VARIABLE: &str = quorla_api::limits::SANDBOX_VARIABLE;
 pub const INIT: &str = "sandbox-init";
 /// Where a sandbox has the cache directory.
 pub const CACHE: &str = "/.quorla/cache";
+/// Where it has a `HOME` that is not saved.
+const HOME: &str = "/.quorla/home";
 /// Where it has the job's directory, unless its image names another place.
 pub(super) const WORK: &str = "/work";
 /// Where it has the command `quorla`.
@@ -83,6 +85,8 @@ pub(super) struct Sandbox<'a> {
     /// The ports on its loopback address that the node serves.
     pub(super) ports: &'a [u16],
     pub(super) cache: Option<&'a Path>,
+    /// A directory on the node that replaces the job's as `HOME`.
+    pub(super) home: Option<&'a Path>,
     pub(super) has_gpus: bool,
     /// The directories of its cgroups, each with its place in the sandbox.
     pub(super) cgroups: &'a [(PathBuf, &'a Path)],
@@ -138,6 +142,7 @@ impl Sandboxes {
             network: Network::None,
             ports: &[],
             cache: None,
+            home: None,
             has_gpus: false,
             cgroups: &[],
         };
@@ -169,13 +174,19 @@ impl Sandbox<'_> {
         self.image.map_or(WORK, Image::place)
     }
 
+    /// The default of `HOME`. That of an image stays, unless it is the job's directory.
+    pub(super) fn home_inside<'s>(&'s self, of_image: Option<&'s str>) -> &'s str {
+        let own = if self.home.is_some() { HOME } else { self.place() };
+        of_image.filter(|home| *home != self.place()).unwrap_or(own)
+    }
+
     /// The user and group of its processes.
     fn ids(&self) -> User {
         self.user.unwrap_or_else(User::of_this_process)
     }
 }
 
-/// The lines of `/etc/passwd` and `/etc/group` for the user of a sandbox.
-pub(super) fn account_lines(User { uid, gid }: User) -> [String; 2] {
-    [format!("{USER_NAME}:x:{uid}:{gid}::{WORK}:/bin/sh\n"), format!("{USER_NAME}:x:{gid}:\n")]
+/// The lines of `/etc/passwd` and `/etc/group` for the user of a sandbox. Java and ssh take `home` from there, and ignore `HOME`.
+pub(super) fn account_lines(User { uid, gid }: User, home: &str) -> [String; 2] {
+    [format!("{USER_NAME}:x:{uid}:{gid}::{home}:/bin/sh\n"), format!("{USER_NAME}:x:{gid}:\n")]
 }

@@ -3,16 +3,20 @@
 //! What this machine can do is tested once, when the node starts. An attempt that needs more is refused; none falls back to
 //! running with less.
 
+use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use quorla_api::limits::TEAM_ID_MAX;
 use quorla_api::{TeamId, program::ProgramOptions};
 
 use super::agent::SpecRefusal;
+use super::enclosure::Enclosures;
+use super::firewall::{ClosedPort, Firewall};
 use super::sandbox::{ClosedDirectory, Preparation, Sandboxes, passage};
 use super::spec::User;
-use super::users;
+use super::users::{self, DefaultUser};
 
 /// How a node separates teams.
 #[derive(Debug, Clone)]
@@ -21,6 +25,8 @@ pub struct SeparationSettings {
     pub team_uids_from: u32,
     /// The node's own directories. A sandbox does not see them even if they are below `/usr`.
     pub hidden: Vec<PathBuf>,
+    /// Whether it takes jobs of teams even if they would share the ports of instances, or temporary files.
+    pub may_be_partial: bool,
 }
 
 /// Decides as which user an attempt runs, and whether in a sandbox. Each field has the ability, or the reason why it is
@@ -36,6 +42,11 @@ pub struct Separation {
     /// Those above this program.
     closed_above_program: Vec<ClosedDirectory>,
     default_user: Option<User>,
+    /// R200: attempts would run as the node's user, and no administrator has allowed that.
+    sandboxes_all: bool,
+    pub(super) enclosures: Option<Enclosures>,
+    firewall: Result<Arc<Firewall>, String>,
+    may_be_partial: bool,
 }
 
 /// The user of an attempt, and whether it has a sandbox.
@@ -48,20 +59,26 @@ pub struct Confinement {
 }
 
 impl Separation {
-    /// Tests this machine by making sandboxes in `directory`. `default_user` is the user of jobs that name none. Blocks.
+    /// Tests this machine by making sandboxes in `directory`. `wanted_user` is the user of jobs that name none. Blocks.
     #[must_use]
-    pub fn test(settings: &SeparationSettings, directory: &Path, default_user: Option<&str>) -> Self {
-        let default_user = default_user.and_then(users::resolve);
+    pub fn test(settings: &SeparationSettings, directory: &Path, wanted_user: &DefaultUser) -> Self {
+        let default_user = wanted_user.resolve();
         let team_uids = team_uids(settings.team_uids_from, default_user);
         let program = std::env::current_exe().unwrap_or_default();
+        let enclosures = Enclosures::test(directory, &program);
+        let may_mount = enclosures.may_mount;
         let mut found = Self {
+            firewall: team_uids.clone().and_then(|uids| firewall(&uids, settings.may_be_partial)),
             team_uids,
+            sandboxes_all: default_user.is_none() && *wanted_user == DefaultUser::Unprivileged,
+            enclosures: Some(enclosures),
+            may_be_partial: settings.may_be_partial,
             closed_above_work: ClosedDirectory::all_above(directory),
             closed_above_program: ClosedDirectory::all_above(&program),
             default_user,
             ..Self::none()
         };
-        if users::lacking().is_empty() && users::may_mount() {
+        if users::lacking().is_empty() && may_mount {
             found.passage = passage(&[directory.to_owned(), program]);
         }
         let user = found.user_in_sandbox(TeamId::DEFAULT, default_user);
@@ -79,6 +96,10 @@ impl Separation {
             closed_above_work: Vec::new(),
             closed_above_program: Vec::new(),
             default_user: None,
+            sandboxes_all: false,
+            enclosures: None,
+            firewall: Err(why()),
+            may_be_partial: true,
         }
     }
 
@@ -101,7 +122,53 @@ impl Separation {
     /// Whether jobs that name no user run as root or as the node's user, and so can read its keys.
     #[must_use]
     pub fn is_default_user_privileged(&self) -> bool {
-        self.default_user.is_none_or(|user| [0, rustix::process::geteuid().as_raw()].contains(&user.uid))
+        !self.sandboxes_all && self.default_user.is_none_or(User::is_privileged)
+    }
+
+    /// Whether every attempt gets a sandbox, because it would otherwise run as the node's user.
+    #[must_use]
+    pub const fn sandboxes_all(&self) -> bool {
+        self.sandboxes_all
+    }
+
+    /// R200: why it can run no attempt at all, with the remedy after a semicolon. `None` if it can.
+    #[must_use]
+    pub fn why_no_jobs(&self) -> Option<String> {
+        let why = self.sandboxes().err().filter(|_| self.sandboxes_all)?.replace("; ", ", ");
+        Some(format!(
+            "the node takes no jobs, because they could read its keys: it can't change users, and has no sandboxes ({why}); \
+             start it as root, or remove that cause, or allow jobs as its own user with resources.run_as_default = \"\""
+        ))
+    }
+
+    /// R201: whether attempts of one user can read each other's processes, because the kernel has no Landlock.
+    #[must_use]
+    pub fn lacks_landlock(&self) -> bool {
+        !self.sandboxes_all && self.enclosures.as_ref().is_none_or(|enclosures| enclosures.landlock.is_none())
+    }
+
+    /// What jobs of different teams would share here, and why. `None` if nothing.
+    #[must_use]
+    pub fn what_teams_share(&self) -> Option<String> {
+        let ports = self.firewall.as_ref().err().map(|why| format!("the ports of instances ({why})"));
+        let may_mount = self.enclosures.as_ref().is_some_and(|enclosures| enclosures.may_mount);
+        let files = (self.team_uids.is_ok() && !may_mount).then(|| "/tmp and /dev/shm (it may not mount)".to_owned());
+        ports.into_iter().chain(files).reduce(|first, second| format!("{first}, and {second}"))
+    }
+
+    /// R77: what teams would share, if that is why it takes only jobs of the team `default`.
+    #[must_use]
+    pub fn why_one_team(&self) -> Option<String> {
+        self.what_teams_share().filter(|_| !self.may_be_partial)
+    }
+
+    /// R202: closes the port of a team's instance to other teams. `None` if this node has no firewall.
+    ///
+    /// # Errors
+    /// If the kernel refuses. The instance must not start then.
+    pub fn close_port(&self, port: u16, team: TeamId) -> io::Result<Option<ClosedPort>> {
+        let team_uid = self.user_of(team).filter(|_| !team.is_default()).map(|user| user.uid);
+        self.firewall.as_ref().ok().map(|firewall| firewall.close(port, team_uid)).transpose()
     }
 
     /// A directory that keeps the default user from the working directories, if no passage leads through it.
@@ -126,6 +193,9 @@ impl Separation {
         options: &ProgramOptions,
         usual: Option<User>,
     ) -> Result<Confinement, SpecRefusal> {
+        if let Some(shared) = (!team.is_default()).then(|| self.why_one_team()).flatten() {
+            return Err(SpecRefusal::TeamsWouldShare(shared));
+        }
         let confinement = self.choose(team, options, usual)?;
         if confinement.is_sandboxed {
             let refused = |why: &str| SpecRefusal::SandboxIsUnavailable(why.to_owned());
@@ -149,7 +219,8 @@ impl Separation {
             }
         }
         let own = self.user_of(team).filter(|_| !team.is_default());
-        if !options.sandbox && (team.is_default() || own.is_some()) {
+        let needs_sandbox = options.sandbox || (self.sandboxes_all && own.or(usual).is_none());
+        if !needs_sandbox && (team.is_default() || own.is_some()) {
             return Ok(Confinement { user: own.or(usual), is_sandboxed: false });
         }
         let user = self.user_in_sandbox(team, own.or(usual)).map_err(SpecRefusal::SandboxIsUnavailable)?;
@@ -176,6 +247,12 @@ const fn is_root(user: User) -> bool {
     user.uid == 0 || user.gid == 0
 }
 
+fn firewall(team_uids: &RangeInclusive<u32>, may_be_partial: bool) -> Result<Arc<Firewall>, String> {
+    let without_default = team_uids.start().saturating_add(1)..=*team_uids.end();
+    Firewall::open(&without_default, may_be_partial)
+        .map_err(|error| format!("closing them needs CAP_NET_ADMIN and the nftables of Linux 5.12: {error}"))
+}
+
 /// The ids for teams, if this process can change to them and no account has one.
 fn team_uids(first: u32, default_user: Option<User>) -> Result<RangeInclusive<u32>, String> {
     let lacking = users::lacking();
@@ -184,8 +261,7 @@ fn team_uids(first: u32, default_user: Option<User>) -> Result<RangeInclusive<u3
     }
     let last = first.saturating_add(TEAM_ID_MAX);
     let uids = first..=last;
-    let read = |map| std::fs::read_to_string(map).unwrap_or_else(|_| format!("0 0 {}", u32::MAX));
-    if !["/proc/self/uid_map", "/proc/self/gid_map"].into_iter().all(|map| is_mapped(&read(map), &uids)) {
+    if !users::are_mapped(&uids) {
         return Err(format!("its container does not have the ids {first} to {last} (resources.team_uids_from)"));
     }
     let is_among = |user: &User| uids.contains(&user.uid) || uids.contains(&user.gid);
@@ -195,14 +271,6 @@ fn team_uids(first: u32, default_user: Option<User>) -> Result<RangeInclusive<u3
         }
         None => Ok(uids),
     }
-}
-
-/// Whether one line of a user namespace's map has all these ids. See user_namespaces(7).
-fn is_mapped(map: &str, ids: &RangeInclusive<u32>) -> bool {
-    map.lines().any(|line| {
-        let numbers: Vec<u64> = line.split_whitespace().filter_map(|number| number.parse().ok()).collect();
-        matches!(numbers[..], [first, _, count] if first <= u64::from(*ids.start()) && u64::from(*ids.end()) < first + count)
-    })
 }
 
 #[cfg(test)]
@@ -241,7 +309,11 @@ mod tests {
     fn what_would_share_a_user_or_leave_out_the_sandbox_is_refused() {
         let with_users = Separation { team_uids: Ok(9_000..=9_999), ..Separation::none() };
         let without = Separation::none();
+        let strict = Separation { team_uids: Ok(9_000..=9_999), may_be_partial: false, ..Separation::none() };
+        let own_user = Separation { sandboxes_all: true, ..Separation::none() };
         for (node, team, options, usual, expected) in [
+            (&strict, SHOP, options(false, None), user(7), "teams would share the ports of instances"),
+            (&own_user, TeamId::DEFAULT, options(false, None), None, "cannot make the sandbox"),
             (&with_users, SHOP, options(false, Some("web")), user(7), "run as the user of their team"),
             (&with_users, TeamId::DEFAULT, options(false, Some("9003:9003")), user(9_003), "does not allow"),
             (&with_users, TeamId::DEFAULT, options(true, Some("toor")), user(0), "never runs as root"),
@@ -252,13 +324,5 @@ mod tests {
             let refusal = node.confine(team, &options, usual).unwrap_err().to_string();
             assert!(refusal.contains(expected), "{refusal}");
         }
-    }
-
-    #[test]
-    fn ids_that_a_container_lacks_are_not_used() {
-        assert!(is_mapped("  0  0 4294967295\n", &(2_000_000_000..=2_000_050_000)));
-        let container = "0 1000 1\n1 100000 65536\n";
-        let ranges = [10_000..=65_536, 10_000..=65_537, 2_000_000_000..=2_000_050_000];
-        assert_eq!(ranges.map(|ids| is_mapped(container, &ids)), [true, false, false]);
     }
 }

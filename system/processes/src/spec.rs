@@ -28,6 +28,8 @@ pub struct ProcessSpec {
     pub stdin_file: Option<Arc<OwnedFd>>,
     /// Whether the caller has created its fresh directory, and removes it.
     pub has_workspace: bool,
+    /// The default of `HOME`, if that is not its directory (R210). The caller has created it, and removes it.
+    pub home: Option<PathBuf>,
     /// Whether it may start and run without a lease (R85). It still ends with the node's process.
     pub outlives_lease: bool,
     /// The team of its job, which decides its user (R77).
@@ -36,9 +38,9 @@ pub struct ProcessSpec {
     pub directory_of: Option<u64>,
     /// The image that the program names, unpacked for its user.
     pub image: Option<Image>,
-    /// The cache directory that its sandbox gets.
+    /// The cache directory that it gets.
     pub cache: Option<PathBuf>,
-    /// Whether its sandbox gets the devices of GPUs.
+    /// Whether it gets the devices of GPUs.
     pub has_gpus: bool,
     /// The ports in its sandbox that the node serves, through [`Attempt::network`](crate::agent::Attempt::network).
     pub ports: Vec<u16>,
@@ -74,6 +76,11 @@ pub struct User {
 pub const OPEN_FILES_SOFT: u64 = 1024;
 
 impl User {
+    /// Whether it is root or the node's user, and so can read the node's keys.
+    pub(super) fn is_privileged(self) -> bool {
+        [0, rustix::process::geteuid().as_raw()].contains(&self.uid)
+    }
+
     pub(super) fn of_this_process() -> Self {
         Self { uid: rustix::process::geteuid().as_raw(), gid: rustix::process::getegid().as_raw() }
     }
@@ -91,6 +98,7 @@ impl ProcessSpec {
             tty: None,
             stdin_file: None,
             has_workspace: false,
+            home: None,
             outlives_lease: false,
             team: TeamId::DEFAULT,
             directory_of: None,

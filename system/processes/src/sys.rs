@@ -2,6 +2,7 @@
 #![allow(unsafe_code)]
 
 mod child;
+mod landlock;
 mod libraries;
 mod mounts;
 mod slots;
@@ -16,7 +17,9 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use rustix::process::{Pid, Signal};
 
 pub(super) use child::Launch;
+pub(super) use landlock::{Domain, Landlock, STANDARD_INPUT};
 pub(super) use libraries::{Libraries, libraries};
+pub(super) use mounts::try_in_a_thread;
 pub(super) use slots::{SLOTS_MAX, Slots};
 pub(super) use start::start;
 

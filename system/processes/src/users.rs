@@ -4,6 +4,8 @@
 //! Names come only from `/etc/passwd`. The system's name services may wait for the network, and a node has leases to
 //! renew.
 
+use std::ops::RangeInclusive;
+
 use super::spec::User;
 
 /// The capabilities that are needed to change users, give directories to them, and still kill their processes and
@@ -11,20 +13,68 @@ use super::spec::User;
 const CAPABILITIES: [(u8, &str); 5] =
     [(0, "CAP_CHOWN"), (1, "CAP_DAC_OVERRIDE"), (5, "CAP_KILL"), (6, "CAP_SETGID"), (7, "CAP_SETUID")];
 
+/// The user of attempts, unless an administrator has chosen one.
+pub const NOBODY: &str = "nobody";
+/// Its user and group id on a machine without that account.
+const NOBODY_ID: u32 = 65_534;
+
 /// The users that a spec may name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Users {
-    /// Any user of the machine with their own group, except root and members of root's group. Attempts of root could
-    /// change the node and its limits, and some groups allow that too.
+    /// Any user of the machine with their own group, except root, members of root's group, and the node's user. Their
+    /// attempts could change the node and its limits.
     AnyButRoot,
     /// These users, each a name or `uid:gid`. Users are compared by their ids, however they are written.
     Listed(Vec<String>),
 }
 
+/// The user of attempts that name none (R200).
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum DefaultUser {
+    /// `nobody`. On a node that can't change users, each attempt gets a sandbox instead.
+    #[default]
+    Unprivileged,
+    /// The node's own user, who can read its keys.
+    Own,
+    /// A name or `uid:gid`.
+    Named(String),
+}
+
+impl DefaultUser {
+    /// From the value of `resources.run_as_default`, in which an empty text is the node's own user.
+    #[must_use]
+    pub fn of_setting(setting: Option<String>) -> Self {
+        setting.map_or(Self::Unprivileged, |name| if name.is_empty() { Self::Own } else { Self::Named(name) })
+    }
+
+    /// That value.
+    #[must_use]
+    pub fn setting(&self) -> Option<&str> {
+        match self {
+            Self::Unprivileged => None,
+            Self::Own => Some(""),
+            Self::Named(name) => Some(name),
+        }
+    }
+
+    /// Its ids. `None` is the node's own user.
+    pub(super) fn resolve(&self) -> Option<User> {
+        match self {
+            Self::Own => None,
+            Self::Named(name) => resolve(name),
+            Self::Unprivileged => {
+                let nobody = resolve(NOBODY).unwrap_or(User { uid: NOBODY_ID, gid: NOBODY_ID });
+                let can_change = lacking().is_empty() && are_mapped(&(nobody.uid..=nobody.uid));
+                Some(nobody).filter(|nobody| can_change && !nobody.is_privileged())
+            }
+        }
+    }
+}
+
 impl Users {
     pub(super) fn allow(&self, user: User) -> bool {
         match self {
-            Self::AnyButRoot => user.uid != 0 && user.gid != 0 && is_one_of(&passwd(), user),
+            Self::AnyButRoot => !user.is_privileged() && user.gid != 0 && is_one_of(&passwd(), user),
             Self::Listed(names) => names.iter().any(|name| resolve(name) == Some(user)),
         }
     }
@@ -52,6 +102,20 @@ pub(super) fn lacking() -> Vec<&'static str> {
 pub(super) fn may_mount() -> bool {
     rustix::thread::capabilities(None)
         .is_ok_and(|sets| sets.effective.contains(rustix::thread::CapabilitySet::SYS_ADMIN))
+}
+
+/// Whether the user namespace of this process has these user and group ids.
+pub(super) fn are_mapped(ids: &RangeInclusive<u32>) -> bool {
+    let read = |map| std::fs::read_to_string(map).unwrap_or_else(|_| format!("0 0 {}", u32::MAX));
+    ["/proc/self/uid_map", "/proc/self/gid_map"].into_iter().all(|map| is_mapped(&read(map), ids))
+}
+
+/// Whether one line of a user namespace's map has all these ids. See user_namespaces(7).
+fn is_mapped(map: &str, ids: &RangeInclusive<u32>) -> bool {
+    map.lines().any(|line| {
+        let numbers: Vec<u64> = line.split_whitespace().filter_map(|number| number.parse().ok()).collect();
+        matches!(numbers[..], [first, _, count] if first <= u64::from(*ids.start()) && u64::from(*ids.end()) < first + count)
+    })
 }
 
 /// All users of the machine.
@@ -176,5 +240,13 @@ mod tests {
         let expected = [("ann", "/bin/zsh"), ("web", "/bin/bash"), ("bob", "/bin/bash"), ("10", "/bin/bash")];
         assert_eq!([7, 8, 9, 10].map(found), expected.map(|(name, shell)| (name.to_owned(), shell.to_owned())));
         assert_eq!(login(passwd, 7, |_| false).1, "/bin/sh");
+    }
+
+    #[test]
+    fn ids_that_a_container_lacks_are_not_used() {
+        assert!(is_mapped("  0  0 4294967295\n", &(2_000_000_000..=2_000_050_000)));
+        let container = "0 1000 1\n1 100000 65536\n";
+        let ranges = [10_000..=65_536, 10_000..=65_537, 2_000_000_000..=2_000_050_000];
+        assert_eq!(ranges.map(|ids| is_mapped(container, &ids)), [true, false, false]);
     }
 }

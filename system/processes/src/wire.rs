@@ -70,7 +70,7 @@ pub(super) struct Spawn {
     pub(super) user: Option<User>,
     /// Whether the end of the lease spares it (R85).
     pub(super) outlives_lease: bool,
-    /// What lets its user reach its directory, if it has no sandbox.
+    /// What lets its user reach its directory, and encloses it, if it has no sandbox.
     pub(super) passage: Vec<Preparation>,
     /// How its sandbox is made, if it has one.
     pub(super) sandbox: Option<Box<Plan>>,

@@ -3,6 +3,7 @@
 //! This binary is also its own warden: started with `QUORLA_TEST_ROLE=warden` and the exact name of
 //! [`warden_role`], the harness runs nothing else. The node that gets killed or frozen is a copy of it too.
 
+mod enclosure;
 mod ending;
 mod groups;
 mod hung_disk;

@@ -70,10 +70,27 @@ async fn a_step_can_make_a_directory_in_the_place_of_a_file() {
 }
 
 #[tokio::test]
-async fn a_save_warns_of_credentials_in_the_home_of_a_job() {
+async fn neither_the_home_of_a_job_nor_its_secrets_are_saved() {
     let (trial, user) = start().await;
-    let script = "quorla job run --save . -- git config --global url.https://token@example.com/.insteadOf x:";
-    user.exits(0, script).await.has(&["may contain credentials", ".gitconfig"]);
+    let long = "printf '%s\\n' first-line-of-the-key second-line-of-the-key | quorla secret set long";
+    user.exits(0, &format!("{long} && printf short-word | quorla secret set short")).await;
+    let logs_in = r#"-- sh -ec 'echo "$LONG" > ~/.netrc; echo "$SHORT" > short; echo "$LONG" | head -n 1 > line'"#;
+    let leaks = r#"-- sh -ec 'echo "$LONG" > plain; printf %s "$LONG" | base64 > encoded; ls > result'"#;
+    for saves in ["--save .", "--workspace w"] {
+        let run = format!("quorla job run --secret LONG=long --secret SHORT=short {saves}");
+        let set = if saves == "--save ." { "last" } else { "w" };
+        let saved = format!("rm -rf got; quorla file get {set} --to got >&2; echo $(ls -A got)");
+        // The second job finds a workspace that exists.
+        for _ in 0..2 {
+            assert_eq!(user.prints(&format!("{run} {logs_in} && {{ {saved}; }}")).await, "line short");
+        }
+        let failed = user.exits(0, &format!("! {run} {leaks}")).await;
+        failed.has(&["the value of a secret, and are left out: encoded, plain"]);
+        let rest = user.prints(&saved.replace("--to", "--partial --to")).await;
+        assert!(rest.contains("result") && !rest.contains("plain") && !rest.contains("encoded"), "{rest}");
+    }
+    let script = "quorla job run --env HOME=. --save . -- sh -c 'cd /; echo password > ~/.netrc'";
+    user.exits(0, script).await.has(&["may contain credentials", ".netrc"]);
     trial.stop().await;
 }
 

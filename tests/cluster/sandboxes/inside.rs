@@ -32,7 +32,9 @@ pub(super) async fn nothing_of_the_node_is_found(site: &Site) {
         format!("--files search -- ./search {} {}", site.node_directory(), server.local_addr().unwrap().port());
     let outside = site.exits(0, &format!("quorla job run {search}")).await;
     outside.has(&["node's directory", "another job's process", "the warden", "loopback", "a token", "other files"]);
-    assert_eq!(site.prints(&format!("quorla job run --sandbox {search}")).await, "a server on loopback\na token");
+    assert_eq!(site.prints(&format!("quorla job run --sandbox {search}")).await, "a token");
+    let on_host = site.prints(&format!("quorla job run --sandbox --network host {search}")).await;
+    assert_eq!(on_host, "a server on loopback\na token");
     assert_eq!(site.prints(&format!("quorla job run --network none {search}")).await, "");
     let outside_id = site.prints("quorla job run --sandbox -- sh -c 'touch /tmp/a; stat -c %u /usr /tmp/a'").await;
     assert!(outside_id.lines().all(|id| id != "0"), "root is not mapped: {outside_id}");
@@ -72,17 +74,15 @@ pub(super) async fn a_stopped_program_gets_its_signal_and_its_grace(site: &Site)
     }
 }
 
-pub(super) async fn files_secrets_limits_and_the_cache_work(site: &Site) {
+pub(super) async fn files_secrets_and_limits_work(site: &Site) {
     site.write("data.txt", "seven\n");
     let script = r#"printf hunter2hunter2 | quorla secret set db >/dev/null
         echo piped | quorla job run --sandbox --files data.txt --save out --masked --secret DB=db --open-file-limit 19 -- sh -c '
-            cat data.txt /dev/stdin > out; echo "$DB ${#DB} $(ulimit -n) $(whoami)"; touch "$XDG_CACHE_HOME/planted"'
+            cat data.txt /dev/stdin > out; echo "$DB ${#DB} $(ulimit -n) $(whoami)"'
         quorla file get last out --to -"#;
     assert_eq!(site.prints(script).await, "*** 14 19 quorla\nseven\npiped");
-    let finds = |flags: &str| format!(r#"quorla job run {flags} -- sh -c 'test -e "$XDG_CACHE_HOME/planted"'"#);
-    for (flags, code) in [("--sandbox", 0), ("--network none", 1), ("", 1)] {
-        site.exits(code, &finds(flags)).await;
-    }
+    let home_of_account = "quorla job run --sandbox --save . -- sh -ec 'touch ~quorla/key; ls ~; ls'";
+    assert_eq!(site.prints(home_of_account).await, "key", "it is in HOME, and not in what is saved");
     let labels = site.trial.view_of(0).await.labels;
     if labels.contains_key("quorla.limits.memory") && labels.contains_key("quorla.limits.processes") {
         site.exits(0, "quorla job run --sandbox --process-limit 1 -- true").await;
@@ -115,7 +115,7 @@ pub(super) async fn a_shell_has_its_terminal(site: &Site) {
     assert_eq!(site.trial.ended(job).await.attempts[0].exit_code, Some(5), "Ctrl-C has ended only the shell's child");
 }
 
-/// A sandboxed job can't submit jobs, and its steps inherit its sandbox (R79).
+/// A sandboxed job can't submit jobs, and its steps inherit its sandbox (R79). One that asks for its own gets nothing (R207).
 pub(super) async fn the_token_allows_only_steps_which_stay_inside(site: &Site) {
     let other = site.prints("quorla job submit -- true").await;
     site.write("look", "#!/bin/sh\necho \"$1 $QUORLA_SANDBOX ${#DB}\" | tee saved\n");
@@ -123,14 +123,14 @@ pub(super) async fn the_token_allows_only_steps_which_stay_inside(site: &Site) {
         r#"#!/bin/sh -e
 quorla step first --save saved -- ./look inherited
 cat saved
-quorla step second --network none -- ./look asked
+quorla step second --network none -- sh -c 'echo asked $QUORLA_SANDBOX ${{#DB}} $WHO $(ls look script 2>/dev/null)'
 for asked in "job submit -- true" "job info {other}" "job list" "file put look --name planted" "event publish go"; do
     quorla $asked 2>&1 | grep -c 'a job in a sandbox can only'
 done
 "#
     );
     site.write("script", &script);
-    let printed = site.prints("quorla job run --sandbox --secret DB=db --files . -- ./script").await;
+    let printed = site.prints("quorla job run --sandbox --secret DB=db --env WHO=ann --files . -- ./script").await;
     assert!(printed.ends_with("inherited 1 14\ninherited 1 14\nasked 1 0\n1\n1\n1\n1\n1"), "{printed}");
     site.exits(125, "quorla job run --network none -- quorla step a -- true").await.has(&["has no token"]);
     site.exits(0, "quorla job run --constraint quorla.sandbox=bubblewrap -- quorla job list").await;

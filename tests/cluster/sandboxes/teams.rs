@@ -47,11 +47,11 @@ async fn each_team_has_a_user_of_its_own_without_any_account() {
     let recommended = with(settings(1), "QUORLA__RESOURCES__RUN_AS_DEFAULT", "nobody");
     let mut site = Site::start(with(recommended, "QUORLA__RESOURCES__TEAM_UIDS_FROM", "2100000000")).await;
     let of_its_own_team = one_team_finds_nothing_of_another(&site).await;
-    let all_but_the_node =
-        "reads its secret\nreads its token\nsignals it\nreads its files\nchanges its files\nreads its cache";
-    assert_eq!(of_its_own_team, all_but_the_node);
+    assert_eq!(of_its_own_team, "signals it\nreads its cache");
     let ids = "for team in default red blue; do quorla job run --team $team -- id -G; done";
     assert_eq!(site.prints(ids).await, "65534\n2100000001\n2100000002");
+    let home = "quorla job run --team red --save . -- sh -ec 'touch ~/key; ls ~; ls'";
+    assert_eq!(site.prints(home).await, "key", "it is in HOME, and not in what is saved");
     site.exits(125, "quorla job run --team red --run-as nobody -- true").await.has(&["the team's user"]);
     site.exits(0, "quorla job cancel $(quorla job list --state running -o id)").await;
 

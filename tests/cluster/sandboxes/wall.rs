@@ -1,7 +1,7 @@
 //! Commands that enter a sandbox (R127), and the filter and default limits of sandboxes (R128).
 
 use quorla_client::limits::SANDBOX_PROCESSES_DEFAULT;
-use quorla_client::{ExecCommand, JobRequest};
+use quorla_client::{ExecCommand, JobRequest, Network};
 use quorla_tests::children;
 use quorla_tests::left_out::{Needs, leave_out};
 
@@ -39,11 +39,11 @@ pub(super) async fn a_command_is_confined_like_the_program(site: &Site) {
 pub(super) async fn the_filter_is_an_option_that_steps_keep(site: &Site) {
     // It asks for a personality that makes all readable memory executable.
     for (flags, code) in [
-        ("--sandbox", 0),
+        ("--sandbox", 1),
+        ("--network none", 1),
         ("--workspace w", 0),
         ("--seccomp", 1),
         ("--network a.example", 1),
-        ("--sandbox --workspace w", 1),
         ("--sandbox --workspace w --seccomp=false", 0),
     ] {
         site.exits(code, &format!("quorla job run {flags} -- setarch -X true")).await;
@@ -68,16 +68,15 @@ pub(super) async fn the_default_limits_can_be_raised(site: &Site) {
         let printed = site.prints(&format!("quorla job logs {}", ended.id)).await;
         <[u64; 2]>::try_from(printed.lines().map(|line| line.parse().unwrap()).collect::<Vec<u64>>()).unwrap()
     };
-    let mut job = sh("").seccomp(true);
+    let mut job = sh("").sandbox();
     let [memory, processes] = limits(job.clone()).await;
-    // The sandbox has two processes of its own.
-    assert!(memory <= 4 << 30 && processes == u64::from(SANDBOX_PROCESSES_DEFAULT) + 2, "{memory} {processes}");
-    assert_eq!(limits(sh("").sandbox().workspace("w")).await, [memory, processes]);
-    // With a list of hosts, it has a third.
-    assert_eq!(limits(sh("").hosts(["a.example".parse().unwrap()])).await, [memory, processes + 1]);
+    // The sandbox has three processes of its own.
+    assert!(memory <= 4 << 30 && processes == u64::from(SANDBOX_PROCESSES_DEFAULT) + 3, "{memory} {processes}");
+    // Without the ports of its node, it has two.
+    assert_eq!(limits(sh("").network(Network::None)).await, [memory, processes - 1]);
     job.resources.memory_bytes = memory + (1 << 20);
     assert_eq!(limits(job.clone()).await[0], memory + (1 << 20));
     job.limits.memory_bytes = Some(5 << 30);
     job.limits.processes = Some(5_000);
-    assert_eq!(limits(job).await, [5 << 30, 5_002]);
+    assert_eq!(limits(job).await, [5 << 30, 5_003]);
 }

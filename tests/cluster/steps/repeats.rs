@@ -42,6 +42,9 @@ async fn a_booking_in_progress_is_undone_after_a_cancel_and_a_failed_undo_is_rep
     std::fs::write(log.with_extension("fixed"), "").unwrap();
     shell.exits(0, &["job", "retry", &undo.to_string(), "--wait"]).await;
     assert_eq!((times(&log, "unbook 17"), trial.client.stuck().await.unwrap().groups), (2, vec![]));
+    let reason = trial.client.info(job).await.unwrap().reason.unwrap();
+    assert!(reason.ends_with("the step book was undone later, by a retry of its undo"), "{reason}");
+    assert_eq!(step_where(&trial, job, |step| step.is_mended).await, undo);
 
     let lines = r#"quorla step hold --attempt-timeout 50ms --undo 'echo release >> "$LOG"' -- sleep 600"#;
     let job = trial.client.submit(script(&log, lines)).await.unwrap().job_id;

@@ -90,11 +90,12 @@ async fn administrators_of_the_cluster_see_all_or_choose(trial: &Trial, things: 
     let token: Token = admin.exits(0, &["token", "create", "--role", "viewer"]).await.stdout.trim().parse().unwrap();
     let port = Port { address: http_address(trial, trial.workers().await[0]), token };
     assert!(port.api("GET", "/v1/definitions/scarlet?team=ruby", "").await.text.contains("crimson"));
-    let page = async |path: &str, cookie| port.page("GET", path, "", cookie).await.text;
-    assert!(page("/console/queues?team=ruby", "").await.contains("quorla-team=ruby"));
-    assert!(page("/console/definition?name=scarlet", "; quorla-team=ruby").await.contains("crimson"));
-    assert!(page(&format!("/console/job?id={ended}"), "; quorla-team=blue").await.contains("quorla-team=ruby"));
-    assert!(page("/console/teams", "; quorla-team=removed").await.contains(" of 7"));
+    let page = async |path: &str| port.page("GET", path, "", "").await.text;
+    assert!(page("/console/queues?team=ruby").await.contains("/console/queue?name=scarlet&amp;team=ruby"));
+    assert!(page("/console/definition?name=scarlet&team=ruby").await.contains("crimson"));
+    assert!(page(&format!("/console/job?id={ended}&team=blue")).await.contains(&format!("?id={ended}&team=ruby")));
+    assert!(page("/console/teams?team=removed").await.contains("there is no team"));
+    assert!(page("/console/teams").await.contains(" of 7"));
 }
 
 async fn tokens_without_a_team_or_confined_to_default_see_no_other(things: &Things, admin: &Shell) {

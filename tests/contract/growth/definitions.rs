@@ -90,6 +90,21 @@ fn of_repeats() -> Vec<Box<dyn Sample>> {
     let by = Principal([1; 32]);
     vec![
         read::<quorla_client::JobExplanation>(&explanation.replace("JOB", job)),
+        read::<quorla_client::ChangeDefinition>(
+            r#"{"request_id": ID, "name": "d", "change": "Resume", "if_version": 1}"#,
+        ),
+        read::<quorla_client::ChangeState>(
+            r#"{"request_id": ID, "of": {"queue": "q", "function": "f", "key": "k"}, "if_version": 1}"#,
+        ),
+        Box::new(DefinitionCommand::Change {
+            request: Request { principal: by, id, key: None, team: TeamId::DEFAULT, trace: None },
+            name: "d".into(),
+            change: quorla_client::DefinitionChange::Resume,
+            first_due: None,
+            if_version: Some(1),
+        }),
+        Box::new(quorla_client::OverviewRequest::StuckLike { job: id, read: ReadLevel::Stale }),
+        Box::new(quorla_client::OverviewReply::StuckLike(vec![id])),
         read::<quorla_client::RetryRun>(r#"{"job_id": ID, "of": ID, "options": {"latest": true}}"#),
         read::<quorla_client::ReplayEvents>(
             r#"{"request_id": ID, "definition": "d", "range": {}, "dry_run": false, "again": true}"#,
@@ -116,6 +131,8 @@ fn of_repeats() -> Vec<Box<dyn Sample>> {
             from: None,
             input_bytes: quorla_ledger::units::Bytes(0),
             handled_by: [("d".to_owned(), 1)].into(),
+            publisher: None,
+            is_erased: true,
         }),
     ]
 }

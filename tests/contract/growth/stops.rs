@@ -6,7 +6,8 @@ use quorla_client::{
     StepsLeftOut,
 };
 use quorla_ledger::command::{self, BeginGeneration};
-use quorla_ledger::cost::JobSpending;
+use quorla_ledger::cost::{JobSpending, Spenders, SumRecord};
+use quorla_ledger::erasure::ErasureStep;
 use quorla_ledger::ids::{Fence, NodeKey, StorageId};
 use quorla_ledger::kept_event::EventReceipt;
 use quorla_ledger::step::Requester;
@@ -18,6 +19,7 @@ pub(super) fn samples() -> Vec<Box<dyn Sample>> {
     let event = Some(ReceivedEvent { at_ms: 1, number: 1 });
     vec![
         Box::new(LeaveOutSteps { requester: job, fence: 1, unused: Vec::new(), before: Some(NextEffect::default()) }),
+        Box::new(quorla_client::FunctionDescription { trials: true, ..quorla_client::FunctionDescription::new("f") }),
         Box::new(StepsLeftOut { left_out: Vec::new(), stop: Some(job) }),
         Box::new(RecordOrder {
             requester: job,
@@ -45,6 +47,11 @@ pub(super) fn samples() -> Vec<Box<dyn Sample>> {
         }),
         Box::new(EventReceipt { reader: job, position: 1, is_given_back: false, event }),
         Box::new(JobSpending { passed_to: Some(job), ..JobSpending::default() }),
+        Box::new(SumRecord {
+            spenders: Some(Spenders { common: Vec::new(), jobs: vec![job] }),
+            ..SumRecord::default()
+        }),
+        Box::new(ErasureStep::EraseEvents(vec![1])),
         Box::new(BeginGeneration {
             node: NodeKey([1; 32]),
             name: "a".to_owned(),

@@ -65,7 +65,7 @@ impl OneRunPerDueTime {
                 self.schedule = Some(first.schedule.clone());
                 self.restart(Some(first));
             }
-            DefinitionCommand::Change { name, change, first_due, request } if name == SCHEDULE => {
+            DefinitionCommand::Change { name, change, first_due, request, .. } if name == SCHEDULE => {
                 let lags = |series: &&Series| series.next_ms + LAG_MS_MAX < request.id.time_ms();
                 if let (DefinitionChange::Remove, Some(series)) = (change, self.series.iter().find(lags)) {
                     return Err(format!("the due time {} has neither a run nor a skip", series.next_ms));

@@ -73,7 +73,7 @@ impl World {
             let change = DefinitionChange::Remove;
             self.propose_from(
                 site,
-                DefinitionCommand::Change { request, name: SERVICE.into(), change, first_due: None },
+                DefinitionCommand::Change { request, name: SERVICE.into(), change, first_due: None, if_version: None },
             );
         }
     }

@@ -32,8 +32,13 @@ impl World {
     pub(super) fn people_act(&mut self) {
         let name = if self.dice.chance(500) { WEB } else { WORK };
         let request = self.request();
-        let change =
-            |change| DefinitionCommand::Change { request: request.clone(), name: name.into(), change, first_due: None };
+        let change = |change| DefinitionCommand::Change {
+            request: request.clone(),
+            name: name.into(),
+            change,
+            first_due: None,
+            if_version: None,
+        };
         match self.dice.between(0, 999) {
             0..14 => self.apply(name, GOOD),
             14..22 => {

@@ -3,7 +3,7 @@
 use std::{fmt, os::fd::OwnedFd, sync::Arc, time::Duration};
 
 use futures::future::BoxFuture;
-use quorla_api::{FilesDigest, JobFiles, Saved, program::ProgramOptions};
+use quorla_api::{FilesDigest, JobFiles, Saved, SecretValue, program::ProgramOptions};
 use quorla_ledger::{
     ids::{Fence, JobId, TeamId},
     outcome::{AttemptEnd, Exit, StartFailure, Tails},
@@ -28,6 +28,9 @@ pub trait AttemptFiles: fmt::Debug + Send + Sync {
 
 /// Saves the files of one attempt, and knows with which it has started. Dropping a future stops its work.
 pub trait Saver: Send + Sync {
+    /// R211: from now on, files in which the attempt has written one of these values are left out.
+    fn leave_out(&mut self, secrets: &[(String, SecretValue)]);
+
     /// Stores these paths of the workspace as a set, or says why not.
     fn save<'a>(
         &'a self,
@@ -106,6 +109,8 @@ pub struct SavedPaths {
 pub struct SavedWorkspace {
     /// The set.
     pub digest: FilesDigest,
+    /// Why it lacks content. That fails an attempt that has succeeded.
+    pub fault: Option<String>,
     /// What the job's user should know about it.
     pub warnings: Vec<String>,
 }
@@ -159,8 +164,12 @@ pub(super) fn conclude(end: &mut AttemptEnd, tails: &mut Tails, saved: Result<Sa
 /// The same for its `workspace`.
 pub(super) fn conclude_workspace(end: &mut AttemptEnd, saved: Result<SavedWorkspace, String>) {
     match saved {
-        Ok(SavedWorkspace { digest, warnings }) => {
+        Ok(SavedWorkspace { digest, fault, warnings }) => {
             end.workspace = Some(Box::new(digest));
+            match fault {
+                Some(message) if end.exit == Exit::Code(0) => end.exit = Exit::SaveFailed { message },
+                fault => warn(end, fault.map(|fault| format!("not saved in its workspace: {fault}"))),
+            }
             warn(end, warnings);
         }
         Err(message) if end.exit == Exit::Code(0) => end.exit = Exit::SaveFailed { message },

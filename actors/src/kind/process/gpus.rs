@@ -7,6 +7,8 @@ pub struct Gpus {
     visible: Option<Vec<String>>,
     /// How CUDA numbers the devices.
     order: Option<String>,
+    /// Whether the machine has any.
+    has_any: bool,
 }
 
 impl Gpus {
@@ -31,7 +33,13 @@ impl Gpus {
             }
             devices
         };
-        Self { visible: visible.map(list), order }
+        Self { visible: visible.map(list), order, has_any: visible.is_some() }
+    }
+
+    /// Says whether the machine has GPUs that no variable lists.
+    #[must_use]
+    pub fn hidden_by_default(self, has_any: bool) -> Self {
+        Self { has_any: self.has_any || has_any, ..self }
     }
 
     /// How many the node was given. `None` if it may use all.
@@ -40,23 +48,19 @@ impl Gpus {
         self.visible.as_ref().map(|devices| u32::try_from(devices.len()).unwrap_or(u32::MAX))
     }
 
-    /// Replaces the numbers in an attempt's variables with devices.
+    /// Replaces the numbers in an attempt's variables with devices. An attempt that has reserved none gets an empty list.
     pub(super) fn translate(&self, variables: &mut Vec<(String, String)>) {
         if variables.iter().any(|(name, _)| name == Self::VISIBLE) {
             variables.extend(self.order.clone().map(|order| (Self::ORDER.to_owned(), order)));
+        } else if self.has_any {
+            // R204
+            variables.push((Self::VISIBLE.to_owned(), String::new()));
         }
         let Some(devices) = &self.visible else { return };
         for (_, value) in variables.iter_mut().filter(|(name, _)| name == Self::VISIBLE || name == Self::OF_JOB) {
             let device = |number: &str| devices.get(number.parse::<usize>().ok()?).map(String::as_str);
             *value = value.split(',').filter_map(device).collect::<Vec<_>>().join(",");
         }
-    }
-
-    /// What an attempt gets that has reserved no GPU: it must not see more of them than its node.
-    pub(super) fn defaults(&self) -> impl Iterator<Item = (String, String)> + use<> {
-        let visible = self.visible.as_ref().map(|devices| (Self::VISIBLE.to_owned(), devices.join(",")));
-        let order = self.order.clone().filter(|_| visible.is_some()).map(|order| (Self::ORDER.to_owned(), order));
-        visible.into_iter().chain(order)
     }
 }
 

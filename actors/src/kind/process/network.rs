@@ -1,4 +1,4 @@
-//! Serves the sandboxes that have a list of hosts, or the network `cluster`: each gets a port for the proxy, and one for the
+//! Serves the sandboxes that have a list of hosts, or the network `cluster` or `public`: each gets a port for the proxy, and one for the
 //! cluster, on its own loopback address (R133).
 
 use std::{
@@ -8,7 +8,7 @@ use std::{
 };
 
 use futures::future::{self, BoxFuture, FutureExt as _};
-use quorla_api::{NetworkUse, program::Program};
+use quorla_api::{Network, NetworkUse, program::Program};
 use quorla_ledger::{
     ids::Fence,
     outcome::{AttemptEnd, Tails},
@@ -108,9 +108,11 @@ impl NetworkParts {
         let variables = variables(&spec.program);
         spec.program.env.extend(variables);
         spec.ports = PORTS.to_vec();
+        let hosts = spec.program.options.hosts.clone();
+        let is_public = spec.program.options.network == Network::Public;
         Served {
             parts: self.clone(),
-            proxy: self.proxy.for_job(spec.program.options.hosts.clone()),
+            proxy: if is_public { self.proxy.for_public(hosts) } else { self.proxy.for_job(hosts) },
             token: spec.program.env.get(JOB_TOKEN).map_or("", String::as_str).into(),
             mask: Mask::new(spec.secrets.iter().map(|(_, value)| value)),
         }

@@ -137,6 +137,7 @@ impl Postponed {
         let version = self.start.work.workspace_start;
         let before = self.start.work.workspace_given.take();
         let update = version.zip(before.as_deref()).map(|(version, before)| WorkspaceUpdate { version, before });
+        let has_separate_home = self.start.work.has_separate_home;
         let program = &mut self.start.work.program;
         if update.is_none() {
             version.into_iter().for_each(|version| program.options.start_in(version));
@@ -147,6 +148,9 @@ impl Postponed {
         if files::are_used(&program.options) {
             let mut workspace =
                 self.processes.agent.workspace(fence.0, team, program).map_err(|error| not_started(&error).exit)?;
+            if has_separate_home {
+                workspace.create_home().map_err(NoFiles::from)?;
+            }
             if let Some(image) = &program.options.image {
                 let unpacked = self.processes.images.unpack(image, &program.command, workspace.user()).await?;
                 let image = unpacked.apply(program);
@@ -161,6 +165,9 @@ impl Postponed {
             prepared.saver = Some(laid_out.saver);
         }
         let SecretVariables { masked, unmasked } = self.fetch_secrets().await?;
+        if let Some(saver) = &mut prepared.saver {
+            saver.leave_out(&masked);
+        }
         let unmasked = unmasked.into_iter().map(|(name, value)| (name, value.expose().to_owned()));
         self.start.work.program.env.extend(unmasked);
         Ok(Prepared { secrets: masked, ..prepared })

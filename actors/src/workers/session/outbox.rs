@@ -165,6 +165,8 @@ mod tests {
             context: Default::default(),
             has_file_times: false,
             workspace_given: None,
+            has_separate_home: false,
+            is_trial: false,
         };
         Box::new(Start { order, number: 1, deadline: None, work })
     }

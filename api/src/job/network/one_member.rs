@@ -1,7 +1,7 @@
 //! Shows the fields `network` and `hosts` of a struct as the one member `network`, in formats for people.
 //!
 //! The struct derives its code with `#[serde(remote = "Self")]`, and [`impl_serde`] wraps that code. Binary formats get it
-//! unchanged.
+//! unchanged. Whether a sandbox has named the network `host` is shown by the presence of the member.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -11,17 +11,19 @@ use serde::de::{self, DeserializeSeed, MapAccess, Visitor};
 use serde::ser::{self, Impossible, SerializeStruct};
 use serde::{Deserializer, Serialize, Serializer};
 
-use super::NetworkValue;
-use crate::job::AllowedHost;
+use super::{Network, NetworkValue};
+use crate::job::{AllowedHost, Isolation, JobRequest};
+use crate::view::JobTerms;
 
 const NETWORK: &str = "network";
 const HOSTS: &str = "hosts";
+const NAMES_HOST: &str = "names_host_network";
 
 /// Implements `Serialize` and `Deserialize` for such a struct.
 macro_rules! impl_serde {
     ($name:ident) => {
         const _: () = {
-            use $crate::job::one_member::{Derived, Joining, Splitting};
+            use $crate::job::one_member::{Derived, HostChoice, Joining, Splitting};
 
             impl Derived for $name {
                 const EXPECTED: &'static str = concat!("struct ", stringify!($name));
@@ -34,7 +36,8 @@ macro_rules! impl_serde {
             impl serde::Serialize for $name {
                 fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                     if serializer.is_human_readable() {
-                        Self::serialize(self, Joining { inner: serializer, hosts: &self.hosts })
+                        let is_unnamed = HostChoice::is_unnamed(self);
+                        Self::serialize(self, Joining { inner: serializer, hosts: &self.hosts, is_unnamed })
                     } else {
                         Self::serialize(self, serializer)
                     }
@@ -56,25 +59,52 @@ macro_rules! impl_serde {
 pub(crate) use impl_serde;
 
 /// The derived code that reads a struct.
-pub(crate) trait Derived: Sized {
+pub(crate) trait Derived: HostChoice + Sized {
     const EXPECTED: &'static str;
 
     fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error>;
+}
+
+/// Tells a sandbox that has asked for the node's network from one that has named none (R205).
+pub(crate) trait HostChoice {
+    /// Whether `network` is left out, because its value would not be the default.
+    fn is_unnamed(&self) -> bool {
+        false
+    }
+
+    /// Notes that `network` was read as `host`.
+    fn name_host(&mut self) {}
+}
+
+/// It shows the network that a job has got.
+impl HostChoice for JobTerms {}
+
+impl HostChoice for JobRequest {
+    fn is_unnamed(&self) -> bool {
+        self.network == Network::Host && self.isolation() == Isolation::Untrusted
+    }
+
+    fn name_host(&mut self) {
+        // For other jobs it is the default, and they keep their bytes.
+        self.names_host_network = self.is_untrusted();
+    }
 }
 
 /// Writes a struct without `hosts`, and with these hosts as its `network` if there are any.
 pub(crate) struct Joining<'h, S> {
     pub(crate) inner: S,
     pub(crate) hosts: &'h [AllowedHost],
+    pub(crate) is_unnamed: bool,
 }
 
 /// Reads a struct whose `network` may be a list.
 pub(crate) struct Splitting<T>(pub(crate) PhantomData<T>);
 
 /// The members of an object, with `hosts` after `network`.
-struct Members<A> {
+struct Members<'n, A> {
     inner: A,
     next: Next,
+    names_host: &'n mut bool,
 }
 
 enum Next {
@@ -103,7 +133,9 @@ impl<'h, S: Serializer> Serializer for Joining<'h, S> {
     type SerializeStructVariant = Impossible<S::Ok, S::Error>;
 
     fn serialize_struct(self, name: &'static str, fields: usize) -> Result<Self::SerializeStruct, S::Error> {
-        Ok(Joining { inner: self.inner.serialize_struct(name, fields - 1)?, hosts: self.hosts })
+        let Self { inner, hosts, is_unnamed } = self;
+        // JSON and YAML take the number only as a hint.
+        Ok(Joining { inner: inner.serialize_struct(name, fields - 1)?, hosts, is_unnamed })
     }
 
     only_structs! {
@@ -131,7 +163,8 @@ impl<S: SerializeStruct> SerializeStruct for Joining<'_, S> {
 
     fn serialize_field<T: ?Sized + Serialize>(&mut self, name: &'static str, value: &T) -> Result<(), S::Error> {
         match name {
-            HOSTS => Ok(()),
+            HOSTS | NAMES_HOST => Ok(()),
+            NETWORK if self.is_unnamed => Ok(()),
             NETWORK if !self.hosts.is_empty() => self.inner.serialize_field(name, self.hosts),
             _ => self.inner.serialize_field(name, value),
         }
@@ -150,11 +183,17 @@ impl<'de, T: Derived> Visitor<'de> for Splitting<T> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, inner: A) -> Result<T, A::Error> {
-        T::read(MapAccessDeserializer::new(Members { inner, next: Next::Other }))
+        let mut names_host = false;
+        let members = Members { inner, next: Next::Other, names_host: &mut names_host };
+        let mut value = T::read(MapAccessDeserializer::new(members))?;
+        if names_host {
+            value.name_host();
+        }
+        Ok(value)
     }
 }
 
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for Members<A> {
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for Members<'_, A> {
     type Error = A::Error;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
@@ -170,6 +209,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Members<A> {
             Next::Network => {
                 let NetworkValue { network, hosts } = self.inner.next_value()?;
                 self.next = Next::Hosts(hosts);
+                *self.names_host = network == Network::Host;
                 seed.deserialize(StringDeserializer::new(network.to_string()))
             }
             Next::Hosts(hosts) => seed.deserialize(SeqDeserializer::new(hosts.into_iter().map(String::from))),
@@ -201,6 +241,7 @@ impl<'de, K: DeserializeSeed<'de>> Visitor<'de> for Key<'_, K> {
     fn visit_str<E: de::Error>(self, name: &str) -> Result<K::Value, E> {
         match name {
             HOSTS => return Err(E::custom("a job has no field `hosts`; write them as the value of `network`")),
+            NAMES_HOST => return Err(E::custom("a job has no such field; write `host` as the value of `network`")),
             NETWORK => *self.next = Next::Network,
             _ => {}
         }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::check::{self, ProgramFault};
 use crate::files::{FilesDigest, FilesFrom, FilesRef, JobFiles, path_fault};
 use crate::job::workspace::name_fault;
-use crate::job::{AllowedHost, Function, ImageRef, JobRequest, Limits, Network, WorkspaceFiles};
+use crate::job::{AllowedHost, Function, ImageRef, Isolation, JobRequest, Limits, Network, WorkspaceFiles};
 use crate::limits::{ALLOWED_FUNCTIONS_MAX, ALLOWED_HOSTS_MAX, JOB_FILES_MAX, SAVE_PATHS_MAX, SETS_REFERRED_MAX};
 use crate::payload::Payload;
 
@@ -42,16 +42,20 @@ pub struct ProgramOptions {
     pub anthropic: bool,
     /// With [`Network::Cluster`]: the hosts that it reaches through its node's proxy.
     pub hosts: Vec<AllowedHost>,
-    /// With [`Network::Cluster`]: the functions that it may call as steps.
+    /// With a limited token: the functions that it may call as steps.
     pub allow_functions: Vec<String>,
     /// The named file set in which it starts, and which it saves (R145).
     pub workspace: Option<String>,
-    /// Whether its system calls are filtered. `None`: as [`Self::has_stronger_defaults`] says.
+    /// Whether its system calls are filtered. `None`: as [`Self::is_filtered`] says.
     pub seccomp: Option<bool>,
     /// Whether it is not told the due time or the event of its run (R160).
     pub ignore_trigger: bool,
     /// What its files do if its workspace exists (R162).
     pub workspace_files: Option<WorkspaceFiles>,
+    /// How far it is trusted (R205). Only nodes set this. `None` for a call, and for a command under the rules of version 0.4 (R206).
+    pub isolation: Option<Isolation>,
+    /// Whether the node that has accepted it has found code on a node's disk among its arguments (R160).
+    pub names_code_on_node: bool,
 }
 
 impl ProgramOptions {
@@ -77,6 +81,8 @@ impl ProgramOptions {
             seccomp: job.seccomp,
             ignore_trigger: job.ignore_trigger,
             workspace_files: job.workspace_files,
+            isolation: None,
+            names_code_on_node: false,
         }
     }
 
@@ -104,9 +110,12 @@ impl ProgramOptions {
             seccomp,
             ignore_trigger: _,
             workspace_files: _,
+            isolation: _,
+            names_code_on_node: _,
         } = self;
-        if *network != Network::Cluster && !(hosts.is_empty() && allow_functions.is_empty()) {
-            let why = "it has hosts or `allow_functions`, and so needs the network `cluster` or a list of hosts";
+        let may_call = self.has_limited_token() && *network != Network::None;
+        if (!network.has_proxy() && !hosts.is_empty()) || (!may_call && !allow_functions.is_empty()) {
+            let why = "it has hosts or `allow_functions`, and so needs a sandbox with the network `cluster` or a list of hosts";
             return Err(ProgramFault::SandboxIsInvalid(why));
         }
         if *openai && *network == Network::None {
@@ -207,6 +216,7 @@ impl ProgramOptions {
     /// Fills in what a step leaves out from these options, which are those of the job that requests it.
     pub fn pass_to_step(self, step: &mut JobRequest) {
         let seccomp = self.seccomp_in_effect();
+        let has_limited_token = self.has_limited_token();
         let Self {
             limits: _,
             run_as,
@@ -226,15 +236,19 @@ impl ProgramOptions {
             seccomp: _,
             ignore_trigger: _,
             workspace_files: _,
+            isolation: _,
+            names_code_on_node: _,
         } = self;
+        // Like secrets, functions are not for a step that asks for a sandbox itself.
+        if has_limited_token && !step.is_sandboxed() {
+            step.allow_functions = allow_functions;
+        }
         // R79: `host` is also what a step has that names no network.
-        if network == Network::Cluster && step.network == Network::Host {
-            // Like secrets, functions are not for a step that asks for a sandbox itself.
-            if !step.is_sandboxed() {
-                step.allow_functions = allow_functions;
-            }
+        if network.has_proxy() && step.network == Network::Host {
             step.network = network;
             step.hosts = hosts;
+        } else if network == Network::Public && !step.hosts.is_empty() {
+            step.network = network;
         }
         if step.working_directory.is_none() {
             // Its own sets are laid over the inherited ones.
@@ -272,6 +286,8 @@ impl ProgramOptions {
             seccomp,
             ignore_trigger: _,
             workspace_files: _,
+            isolation: _,
+            names_code_on_node: _,
         } = self;
         let options = [
             ("limits", *limits != Limits::default()),
@@ -309,7 +325,8 @@ mod tests {
         let Value::Object(options) = json!(program.options) else { panic!("options are an object in JSON") };
         let request = json!(job());
         let terms = json!(JobTerms::from(program));
-        for (name, value) in options.iter().filter(|(name, _)| !["files_from", "hosts"].contains(&name.as_str())) {
+        let not_of_users = ["files_from", "hosts", "isolation", "names_code_on_node"];
+        for (name, value) in options.iter().filter(|(name, _)| !not_of_users.contains(&name.as_str())) {
             assert_eq!(request.get(name), Some(value), "{name} in the request");
             assert_eq!(terms.get(name), Some(value), "{name} in the terms");
         }

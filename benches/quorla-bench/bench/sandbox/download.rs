@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use quorla_cli::figures::{Amount, Figures};
-use quorla_client::{AllowedHost, Client, JobRequest};
+use quorla_client::{AllowedHost, Client, JobRequest, Network};
 use quorla_commands::fault::Fault;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
@@ -51,7 +51,11 @@ async fn download(client: &Client, address: SocketAddr) -> Result<[(f64, f64); 3
     let url = format!("http://{address}/");
     let curl =
         |how: &str| JobRequest::new([CURL, how, "-fsSo/dev/null", "-w%{time_starttransfer} %{time_total}", &url]);
-    let jobs = [curl("-q").sandbox(), curl("--proxytunnel").hosts([host.clone()]), curl("-q").hosts([host])];
+    let jobs = [
+        curl("-q").sandbox().network(Network::Host),
+        curl("--proxytunnel").hosts([host.clone()]),
+        curl("-q").hosts([host]),
+    ];
     let mut times = [const { Vec::new() }; 3];
     for _ in 0..ROUNDS {
         for (job, times) in jobs.iter().zip(&mut times) {

@@ -39,11 +39,12 @@ pub(super) fn of_shell(config: Option<&Config>) -> Vec<Finding> {
         }
     };
     let settings = config.map_or_else(
-        || SeparationSettings { team_uids_from: TEAM_UIDS_FROM_DEFAULT, hidden: Vec::new() },
+        || SeparationSettings { team_uids_from: TEAM_UIDS_FROM_DEFAULT, hidden: Vec::new(), may_be_partial: false },
         |config| config.separation(directory.path()),
     );
-    let default_user = config.and_then(|config| config.resources.run_as_default.as_deref());
-    let node = NodeEnvironment::of_process(default_user, &Separation::test(&settings, directory.path(), default_user));
+    let default_user = config.map(|config| config.resources.run_as_default.clone()).unwrap_or_default();
+    let node =
+        NodeEnvironment::of_process(&default_user, &Separation::test(&settings, directory.path(), &default_user));
     let user = config.map(|_| user_of_jobs(&node));
     let found = [open_files(node.open_files)].into_iter().chain(user).chain([sandboxes(&node), teams(&node)]);
     found
@@ -60,12 +61,21 @@ fn advised(check: &'static str, reason: &str, otherwise: &str) -> Finding {
 /// Everyone who submits jobs can read the files of this user.
 fn user_of_jobs(node: &NodeEnvironment) -> Finding {
     let user = node.default_user.as_deref().unwrap_or("the user of the node");
+    if let Some(why) = &node.why_no_jobs {
+        return advised(USER, why, "");
+    }
     match node.jobs_read_keys {
+        false if node.sandboxes_all => Finding::ok(USER, "the user of the node, and so every job gets a sandbox"),
+        false if node.lacks_landlock => Finding::warning(
+            USER,
+            format!("{user}, unless a job names another: jobs of one user can read each other's secrets in /proc"),
+            "use Linux 5.19 or later, with landlock among its security modules; or: quorla team set TEAM --sandbox",
+        ),
         false => Finding::ok(USER, format!("{user}, unless a job names another")),
         true => Finding::warning(
             USER,
             format!("{user}, unless a job names another: jobs can read the node's keys, except in a sandbox"),
-            "set resources.run_as_default to a user without rights, let only administrators submit jobs, or give the \
+            "remove resources.run_as_default, let only administrators submit jobs, or give the \
              jobs of each team a sandbox: quorla team set TEAM --sandbox",
         ),
     }
@@ -83,6 +93,18 @@ fn sandboxes(node: &NodeEnvironment) -> Finding {
 }
 
 fn teams(node: &NodeEnvironment) -> Finding {
+    let can_take_teams = node.team_uids.is_ok() || node.bubblewrap.is_ok();
+    if let Some(shared) = node.what_teams_share.as_ref().filter(|_| can_take_teams) {
+        return match node.serves_one_team {
+            true => Finding::warning(
+                TEAMS,
+                format!("the node takes only jobs of the team default, because teams would share {shared}"),
+                "for teams, run it as root, and a container with --privileged; or, if they trust each other, set \
+                 resources.team_separation to partial",
+            ),
+            false => Finding::ok(TEAMS, format!("as resources.team_separation allows, teams share {shared}")),
+        };
+    }
     match (&node.team_uids, &node.bubblewrap) {
         (Ok([first, last]), _) => Finding::ok(TEAMS, format!("the ids {first} to {last}")),
         (Err(why), Ok(_)) => Finding::ok(TEAMS, format!("none, so jobs of teams run in sandboxes: {why}")),

@@ -5,7 +5,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use quorla_node::config::Config;
-use quorla_processes::{agent::Abilities, cgroup::Controller, separation::Separation};
+use quorla_processes::{
+    agent::Abilities,
+    cgroup::Controller,
+    separation::Separation,
+    users::{DefaultUser, NOBODY},
+};
 use serde::{Deserialize, Serialize};
 
 use crate::node::open_files;
@@ -16,10 +21,22 @@ const CHECKED_KEYS: [&str; 4] = ["node.name", "disk.", "http.", "transport."];
 /// The variables, rights and limits that a node found in its own process at its start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeEnvironment {
-    /// `resources.run_as_default`.
+    /// The user of jobs that name none. `None` is the node's own.
     pub(crate) default_user: Option<String>,
     /// Whether jobs that name no user run as root or as the node's user.
     pub(crate) jobs_read_keys: bool,
+    /// Whether every job gets a sandbox, because the node can't change users.
+    #[serde(default)]
+    pub(crate) sandboxes_all: bool,
+    pub(crate) why_no_jobs: Option<String>,
+    /// Whether jobs of one user can read each other's processes.
+    #[serde(default)]
+    pub(crate) lacks_landlock: bool,
+    /// What jobs of different teams would share.
+    pub(crate) what_teams_share: Option<String>,
+    /// Whether the node takes only jobs of `default` for that reason.
+    #[serde(default)]
+    pub(crate) serves_one_team: bool,
     /// The warning that the user of jobs can't reach their working directories.
     pub(crate) closed_directory: Option<String>,
     /// `None` is no limit.
@@ -45,15 +62,20 @@ impl NodeEnvironment {
         Self {
             unlimited: Some(controllers.into_iter().filter_map(why_unlimited).collect()),
             settings: checked_settings(config),
-            ..Self::of_process(config.resources.run_as_default.as_deref(), abilities.separation())
+            ..Self::of_process(&config.resources.run_as_default, abilities.separation())
         }
     }
 
     /// That of a node with the rights and limits of this process.
-    pub(crate) fn of_process(default_user: Option<&str>, separation: &Separation) -> Self {
+    pub(crate) fn of_process(default_user: &DefaultUser, separation: &Separation) -> Self {
         let sandboxes = separation.sandboxes();
         Self {
-            default_user: default_user.map(str::to_owned),
+            default_user: Some(default_user.setting().unwrap_or(NOBODY).to_owned()).filter(|name| !name.is_empty()),
+            sandboxes_all: separation.sandboxes_all(),
+            why_no_jobs: separation.why_no_jobs(),
+            lacks_landlock: separation.lacks_landlock(),
+            what_teams_share: separation.what_teams_share(),
+            serves_one_team: separation.why_one_team().is_some(),
             jobs_read_keys: separation.is_default_user_privileged(),
             closed_directory: separation.closed_to_default_user().map(|closed| {
                 let closed = closed.display();

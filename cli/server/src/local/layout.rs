@@ -72,6 +72,8 @@ struct Trust {
 #[derive(Serialize)]
 struct Resources {
     slots: Option<u32>,
+    /// Empty: jobs of a local cluster run as the user who has started it.
+    run_as_default: &'static str,
 }
 
 #[derive(Serialize)]
@@ -111,7 +113,7 @@ impl NodeLayout<'_> {
             },
             transport: Transport { cert: &files.certificate, key: &files.key, ca: &files.ca },
             trust: self.certificate_life.map(|life| Trust { certificate_life: format!("{}s", life.as_secs()) }),
-            resources: Resources { slots: self.slots },
+            resources: Resources { slots: self.slots, run_as_default: "" },
             http: Http { bind: self.http },
             gateway: self.gateway.map(|bind| Http { bind }),
             log: Log { filter: self.log_filter },

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use quorla_client::version::is_too_old;
-use quorla_client::{Client, DEFAULT_TEAM, Error, ErrorCode, Files};
+use quorla_client::{Client, Error, ErrorCode, Files};
 
 /// The files that name the version of the library, each with the text before the number. The second is that of 0.1.0.
 const VERSION_LINES: [(&str, &str); 2] =
@@ -14,13 +14,9 @@ const VERSION_LINES: [(&str, &str); 2] =
 
 /// One sentence for each version of a service that has such a library, and jobs or instances.
 pub(super) async fn too_old(client: &Client) -> Result<Vec<String>, Error> {
-    let mut found = in_team(client, "").await?;
-    let welcome = client.welcome().await?;
-    if welcome.has_teams && welcome.sees_all_teams {
-        let own = welcome.team.as_deref().unwrap_or(DEFAULT_TEAM);
-        for team in client.teams().await?.into_iter().filter(|team| team.name != own) {
-            found.extend(in_team(&client.in_team(&team.name).await?, &format!(" of team {}", team.name)).await?);
-        }
+    let mut found = Vec::new();
+    for (client, of_team) in crate::survey::teams(client).await? {
+        found.extend(in_team(&client, &of_team).await?);
     }
     Ok(found)
 }

@@ -1,5 +1,8 @@
 //! Computes the upgrade plan from the cluster's status and the version of this program. Pure.
 
+use std::collections::BTreeMap;
+
+use quorla_client::limits::{SANDBOX_LABEL, TEAMS_LABEL};
 use quorla_client::version::{OLDEST_RELEASE, OLDEST_VERSION};
 use quorla_client::{ClusterStatus, MemberView, MembersView, NodeDisk, NodeRole, NodeView};
 use serde::Serialize;
@@ -9,6 +12,8 @@ use crate::cluster::members::spare_voters;
 
 /// How many entries a voter may lag behind while another one restarts; it catches up within moments.
 const LAG_MAX: u64 = 1_024;
+/// From this version on, nodes keep jobs from their keys, and teams from each other's ports (R200, R202).
+const SAFE_BY_DEFAULT: u8 = 5;
 
 /// The program to upgrade to.
 #[derive(Clone, Debug)]
@@ -38,10 +43,16 @@ pub(super) struct Plan {
     pub(super) against: Vec<String>,
     /// The node to restart next. `None` if all nodes run this program, or if none should be restarted now.
     pub(super) next: Option<String>,
+    /// The requests to routes that this program would refuse.
+    pub(super) refuses: Vec<String>,
     /// The sessions and long jobs that a restart of that node would end.
     pub(super) ends: Vec<String>,
+    /// Jobs that nodes will refuse, or run differently, after their restart.
+    pub(super) changes: Vec<String>,
     /// Changes that a downgrade can't undo, or that prevent a downgrade.
     pub(super) lasting: Vec<String>,
+    /// The definitions that this program would refuse, or run in another way, when they are applied again.
+    pub(super) at_next_apply: Vec<String>,
     /// The nodes, in the order in which to restart them.
     pub(super) nodes: Vec<Step>,
 }
@@ -81,7 +92,17 @@ impl Plan {
         let nodes: Vec<Step> = order.iter().map(step).collect();
         let against = against(status, members, build);
         let next = nodes.iter().find(|node| node.waits).filter(|_| against.is_empty()).map(|node| node.node.clone());
-        Self { program: build.program.clone(), against, next, ends: Vec::new(), lasting: lasting(status, build), nodes }
+        Self {
+            program: build.program.clone(),
+            against,
+            next,
+            refuses: Vec::new(),
+            ends: Vec::new(),
+            at_next_apply: Vec::new(),
+            changes: changes(&order, build),
+            lasting: lasting(status, build),
+            nodes,
+        }
     }
 }
 
@@ -148,6 +169,29 @@ fn keeps_up(member: &MemberView) -> bool {
     member.up && member.reachable && member.stalled_ms.is_none() && member.lag.unwrap_or(0) <= LAG_MAX
 }
 
+/// It sees only the labels of the old programs, so it can't know whether an administrator has prepared a node.
+fn changes(nodes: &[&NodeView], build: &Build) -> Vec<String> {
+    let is_older = |node: &&&NodeView| node.command_version.is_some_and(|known| known < SAFE_BY_DEFAULT);
+    let mut by_change: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for node in nodes.iter().filter(is_older).filter(|_| build.command_version >= SAFE_BY_DEFAULT) {
+        let has_users = node.labels.get(TEAMS_LABEL).is_some_and(|how| how == "users");
+        let has_sandboxes = node.labels.contains_key(SANDBOX_LABEL);
+        let of_user = match (has_users || node.labels.contains_key("quorla.run-as"), has_sandboxes) {
+            (true, _) => "jobs will run as nobody, unless resources.run_as_default is \"\"",
+            (false, true) => "jobs will get sandboxes, and -C is refused, unless resources.run_as_default is \"\"",
+            (false, false) => "all jobs will be refused, unless resources.run_as_default is \"\"",
+        };
+        // A root that can't make sandboxes is usually in a container without privileges.
+        let of_teams = (has_users != has_sandboxes).then_some(
+            "jobs of teams need root's full rights, or resources.team_separation = \"partial\" from the restart on",
+        );
+        for change in node.lends_its_user.then_some(of_user).into_iter().chain(of_teams) {
+            by_change.entry(change).or_default().push(&node.name);
+        }
+    }
+    by_change.into_iter().map(|(change, names)| format!("{}: {change}", names.join(", "))).collect()
+}
+
 fn lasting(status: &ClusterStatus, build: &Build) -> Vec<String> {
     let mut lasting = Vec::new();
     if build.data_format > status.needs.data_format {
@@ -209,6 +253,27 @@ mod tests {
         let roles = [NodeRole::Leader, NodeRole::Follower, NodeRole::Follower, NodeRole::Worker];
         let node = |(position, version)| node(&format!("n{}", position + 1), roles[position], version);
         status(versions.into_iter().enumerate().map(node).collect())
+    }
+
+    #[test]
+    fn what_older_nodes_will_refuse_is_named() {
+        let build = Build { program: "new".into(), command_version: SAFE_BY_DEFAULT, data_format: 5 };
+        let (users, sandboxes) = ((TEAMS_LABEL, "users"), (SANDBOX_LABEL, "bubblewrap"));
+        for (version, lends_its_user, labels, expected) in [
+            (4, true, vec![users, sandboxes], vec!["will run as nobody"]),
+            (4, true, vec![sandboxes], vec!["jobs of teams", "will get sandboxes"]),
+            (4, true, vec![], vec!["all jobs will be refused"]),
+            (4, false, vec![users], vec!["jobs of teams"]),
+            (4, false, vec![users, sandboxes], vec![]),
+            (5, true, vec![], vec![]),
+        ] {
+            let labels = labels.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+            let old =
+                NodeView { command_version: Some(version), lends_its_user, labels, ..node("n1", NodeRole::Leader, "") };
+            let found = changes(&[&old], &build);
+            assert_eq!(found.len(), expected.len(), "{found:?}");
+            assert!(found.iter().zip(expected).all(|(change, words)| change.contains(words)), "{found:?}");
+        }
     }
 
     /// The first three nodes, which vote.

@@ -78,6 +78,8 @@ class Steps:
         """The span of this attempt, as in W3C's header. With OpenTelemetry, it is the current span already."""
         self.context: Mapping[str, str] = MappingProxyType(dict(call.get("context") or {}))
         """What has travelled with it from its caller, such as the id of a request. Its steps inherit that."""
+        self.is_trial: bool = call.get("is_trial", False)
+        """Whether it is a run of `quorla job trial`. Its steps then get recorded results, and don't run."""
         self._call = call
         self._loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None

@@ -19,7 +19,7 @@ class BudgetScope(TypedDict, total=False):
     """Whose budget it is: one of these, or with none of them, the whole team's."""
 
     label: str
-    """Such as "customer=acme"."""
+    """Such as "customer=acme". "customer=*" stands for each customer, separately."""
     queue: str
     token: str
     """The name of a token, or its person."""
@@ -49,11 +49,14 @@ class Costs(Teams):
         report: CostReport = await self.ask("GET", f"/v1/costs?{urlencode(given)}")
         return report
 
-    async def budgets(self) -> AsyncGenerator[BudgetView, None]:
-        """The budgets of the team, with what is spent of them."""
+    async def budgets(self, *, label: str | None = None) -> AsyncGenerator[BudgetView, None]:
+        """The budgets of the team, with what is spent of them. With a label such as "customer=acme", only those that
+        limit this value.
+        """
+        only = "" if label is None else "&" + urlencode({"label": label})
         first = 0
         while first is not None:
-            page = await self.ask("GET", f"/v1/budgets?from={first}")
+            page = await self.ask("GET", f"/v1/budgets?from={first}{only}")
             for one in page["budgets"]:
                 yield one
             first = page["next"]

@@ -95,6 +95,8 @@ class Execution:
 
     async def _run(self) -> End:
         call, job = self._call, self._job
+        if job.is_trial and not self._offer.trials:
+            raise Failure(f"{self._offer.name} does not allow trials in this worker", retry=False)
         carried.current.set(job.context)
         own_timers.set(None)
         if call.get("large_input"):

@@ -9,7 +9,7 @@ from typing import Any
 
 from quorla import values
 from quorla.amounts import to_ms
-from quorla.errors import FAILED, Cause, Failure, JobNotSucceeded
+from quorla.errors import FAILED, BudgetExceeded, Cause, Failure, JobNotSucceeded
 from quorla.jobs import RESULT_BYTES_MAX
 from quorla.payload import cut
 from quorla.retries import RetryOn
@@ -88,7 +88,21 @@ def _as_failure(error: BaseException) -> Failure:
         return error.failure
     if isinstance(error, Failure):
         return error
-    return Failure(_words(error), type=type(error).__name__, details=vars(error).get(_DETAILS))
+    retry = not _is_budget_refusal(error)
+    return Failure(_words(error), type=type(error).__name__, details=vars(error).get(_DETAILS), retry=retry)
+
+
+def _is_budget_refusal(error: BaseException | None) -> bool:
+    """Whether a budget has refused an expense, or the request of any client of a model. Frameworks wrap such errors."""
+    seen = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        body = vars(error).get("body")
+        told = body.get("error", body) if isinstance(body, dict) else None
+        if isinstance(error, BudgetExceeded) or (isinstance(told, dict) and told.get("code") == "budget_exceeded"):
+            return True
+        error = error.__cause__
+    return False
 
 
 def _innermost(error: BaseException) -> Cause | None:

@@ -120,8 +120,8 @@ class Job(Steps, FileMethods):
     ) -> RunResult:
         """Runs a program, and returns what it printed. It runs in the directory of the job that runs this worker, as
         the same user, with the same variables and constraints, unless the options say otherwise. If the worker is not a
-        job, it starts in a new directory with its `files`. With `sandbox=True`, an `image` or a `network`, it runs
-        in a sandbox, and gets only the `secrets` that it names. With `echo`, what it prints is also part of the output
+        job, it starts in a new directory with its `files`. With `sandbox=True` or a `network`, it runs in a sandbox,
+        and gets only the files, variables and secrets that it names. With `echo`, its output is also part of the output
         of this job. With `check=False`, a failure raises nothing: the result has its `exit_code`, and what it printed.
         Later attempts get that result too. A timeout still raises. Standard error is only in the logs of the step.
         If the output has contained a secret, this raises Refused, unless `masked=True` accepts *** in its place.

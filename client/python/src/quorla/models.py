@@ -33,7 +33,15 @@ if TYPE_CHECKING:
     from quorla.context import Steps
 
 CLIENTS = {"openai": ("OpenAI", "AsyncOpenAI"), "anthropic": ("Anthropic", "AsyncAnthropic")}
-ROUTES = ("/chat/completions", "/responses", "/embeddings", "/v1/messages", "/v1/messages/count_tokens")
+ROUTES = (
+    "/chat/completions",
+    "/embeddings",
+    "/responses",
+    "/responses/compact",
+    "/responses/input_tokens",
+    "/v1/messages",
+    "/v1/messages/count_tokens",
+)
 TURN = "quorla-turn"
 """A default header of an adapter's client. Its value tells agents apart that get the same conversation."""
 
@@ -130,7 +138,7 @@ class _Request:
             return send()
         asyncio.run_coroutine_threadsafe(self._prepare(), self._loop).result()
         with self._noting_failure():
-            return send()
+            return self._watched(send())
 
     async def run(self, send: Send, *, is_stream: bool) -> Any:
         """Sends it, and returns when it is the turn of its end."""
@@ -140,10 +148,10 @@ class _Request:
         if running_loop() is not self._loop:
             await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self._prepare(), self._loop))
             with self._noting_failure():
-                return await send()
+                return self._watched(await send())
         self._runner.number(self._step)
         with self._noting_failure():
-            return await (self._stream(send) if is_stream else self._whole(send))
+            return self._watched(await (self._stream(send) if is_stream else self._whole(send)))
 
     async def _whole(self, send: Send) -> Any:
         outcome: list[Any] = []
@@ -210,12 +218,34 @@ class _Request:
         told = {"scope": scope, "fingerprint": fingerprint, "is_turn": place.is_turn}
         self._options.headers = {**(self._options.headers or {}), "quorla-step": to_json(told)}
 
+    def _watched(self, result: Any) -> Any:
+        """An error that ends a stream is a failure of the step too (R233). The client raises it while it is read."""
+        events = getattr(result, "_iterator", None)
+        if not (inspect.isgenerator(events) or inspect.isasyncgen(events)):
+            return result
+        job = result.response.headers.get("x-request-id")
+
+        def read(events: Any) -> Iterator[Any]:
+            with self._noting_failure(job):
+                yield from events
+
+        async def read_async(events: Any) -> AsyncIterator[Any]:
+            try:
+                with self._noting_failure(job):
+                    async for event in events:
+                        yield event
+            finally:
+                await events.aclose()
+
+        result._iterator = (read if inspect.isgenerator(events) else read_async)(events)
+        return result
+
     @contextmanager
-    def _noting_failure(self) -> Iterator[None]:
+    def _noting_failure(self, of_stream: str | None = None) -> Iterator[None]:
         try:
             yield
         except Exception as error:
-            if job := getattr(error, "request_id", None):
+            if job := getattr(error, "request_id", None) or (of_stream if hasattr(error, "body") else None):
                 self._runner.backstop.saw_failure(self._step, job)
             raise
 

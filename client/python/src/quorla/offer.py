@@ -53,6 +53,7 @@ class Offer:
     middleware: Sequence[Middleware] = ()
     """That of its worker, which may still add to it."""
     schedule: dict[str, Any] | None = None
+    trials: bool = False
 
     def __post_init__(self) -> None:
         function = self.function
@@ -113,6 +114,7 @@ class Offer:
             "source": self._source(),
             "defaults": self.defaults,
             **schemas,
+            **({"trials": True} if self.trials else {}),
         }
 
     def _warn_of_ignored_hint(self) -> None:

@@ -62,6 +62,8 @@ class Declared(Defaults, total=False):
     """That of `schedule`, such as "Europe/Berlin". Default: UTC."""
     missed: str
     """What happens to due times that were missed, as in a definition."""
+    trials: bool
+    """Allows `quorla job trial`. The function's code outside of steps must then have no effects."""
 
 
 class Options(types.Options, _Policy, total=False):
@@ -119,7 +121,7 @@ def schedule(options: Mapping[str, Any]) -> dict[str, Any] | None:
 
 def defaults(options: Mapping[str, Any]) -> dict[str, Any]:
     """The defaults of a function, as the cluster takes them."""
-    options = {name: value for name, value in options.items() if name not in _OF_SCHEDULE}
+    options = {name: value for name, value in options.items() if name not in _NO_DEFAULTS}
     for name in options.keys() - Defaults.__annotations__.keys():
         raise TypeError(f"{name} can't be a default of a function; these can: {', '.join(Defaults.__annotations__)}")
     codes = {"retry_on": RetryOn.of(options["retry_on"]).codes} if "retry_on" in options else {}
@@ -183,7 +185,8 @@ def _constraint(text: str) -> dict[str, Any]:
     raise ValueError(f"{text!r} is no constraint: write zone=a, zone!=a, 'zone in (a, b)' or 'gpu exists'")
 
 
-_OF_SCHEDULE = Declared.__optional_keys__ - Defaults.__optional_keys__
+_NO_DEFAULTS = Declared.__optional_keys__ - Defaults.__optional_keys__
+_OF_SCHEDULE = _NO_DEFAULTS - {"trials"}
 
 _WORDS: dict[str, tuple[str, Callable[[Any], Any]]] = {
     "stdin": ("stdin", to_payload),

@@ -45,6 +45,7 @@ class Publisher:
         digest = hashlib.sha256((scope + values.describe(content)).encode()).hexdigest()
 
         async def send(recorded: int = 0, suffix: str = "") -> EventPublished:
+            runner.check_may_act("publish an event")
             once = f"{self._job if is_old else runner.first_job}-{digest}-{recorded + self._counts[digest]}{suffix}"
             self._counts[digest] += 1
             client = AsyncClient.over(runner.link)

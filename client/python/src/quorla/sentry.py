@@ -43,7 +43,7 @@ def report_errors(_value: Any, job: Steps) -> Iterator[None]:
             yield
         except Exception as error:
             asks_for_retry = isinstance(error, Failure) and error.retry_after is not None
-            if not (asks_for_retry or job.waits):
+            if not (asks_for_retry or job.waits or job.is_trial):
                 sentry.capture_exception(error)
 
 

@@ -69,6 +69,8 @@ class Session:
             name: offer.schedule for name, offer in offers.items() if offer.schedule and name == offer.name
         }:
             self._opening["schedules"] = schedules
+        if any(offer.trials for offer in offers.values()):
+            self._opening["runs_trials"] = True
         self._calls = Calls(opening["slots"])
         self._running: dict[int, Execution] = {}
         self._words: dict[int, tuple[str, dict[str, Any]]] = {}

@@ -22,7 +22,7 @@ from quorla.async_client import WAIT_MAX, AsyncClient
 from quorla.backstop import Backstop
 from quorla.closures import Closures
 from quorla.defaults import Defaults
-from quorla.errors import BudgetExceeded, JobNotSucceeded, QuorlaError, Refused, Waits
+from quorla.errors import BudgetExceeded, Failure, JobNotSucceeded, QuorlaError, Refused, Waits
 from quorla.execs import AsyncExec, ExecOptions, ExecOutput
 from quorla.files import large
 from quorla.job_link import JobLink
@@ -295,7 +295,7 @@ class Runner:
         """How a step in this process has ended before. None: it must run."""
         ended = await self._recorded(step)
         # R62: the request announces a step with an undo, so that a person hears of it if this process dies.
-        must_ask = "undo" in step.terms or self.link.asks_before_local_steps
+        must_ask = "undo" in step.terms or self.link.asks_before_local_steps or self._call.get("is_trial")
         if not ended and (step.place.record or must_ask):
             run = (await self._settle_local(step, {}))["run"]
             ended = await self._ended(run) if run else None
@@ -369,6 +369,11 @@ class Runner:
             self.waiting.leave()
             raise self.waiting.signal
 
+    def check_may_act(self, what: str) -> None:
+        """R236: raises in a run of a trial."""
+        if self._call.get("is_trial"):
+            raise Failure(f"a run of a trial can't {what}", retry=False)
+
     async def is_last_attempt(self) -> bool:
         """Asks the cluster, unless the call says it, as in a cluster in memory."""
         if "is_last_attempt" in self._call:
@@ -382,6 +387,7 @@ class Runner:
 
     async def exec(self, job: str, command: Sequence[str], stdin: str | bytes, options: ExecOptions) -> ExecOutput:
         """Runs a command inside a step. The function keeps its slot meanwhile."""
+        self.check_may_act("run a command inside a step")
         with self.waiting:
             await self.backstop.act()
             return await (await AsyncExec.open(self.link, job, command, **options)).collect(stdin)
@@ -485,6 +491,8 @@ class Runner:
                 told = await self._post("steps/local", body)
         else:
             told = await self._post("steps/local", body)
+        if not (end or told["run"]):
+            self.check_may_act(f"run the step {step.place.name}")
         if not (told["run"] and _is_stop(told["run"])):
             step.job = told["step"] or step.job
         return told

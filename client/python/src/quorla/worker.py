@@ -128,6 +128,7 @@ class Worker:
         def offer(function: F) -> F:
             named = self._new_name(name, version, function)
             made = Offer(function, named, version, typed, description, fields, retry_on, self._middleware, schedule)
+            made.trials = defaults.get("trials", False)
             add_offer(self.offers, made)
             return function
 
@@ -173,6 +174,7 @@ class Worker:
             handler = arguments.handler()
             made = TaskOffer(handler, named, version, True, description, fields, retry_on, self._middleware, schedule)
             made.arguments = arguments
+            made.trials = defaults.get("trials", False)
             add_offer(self.offers, made)
             return (AsyncTask if made.is_async else Task)(made, self._clients)
 

@@ -21,7 +21,7 @@ from agents.realtime import RealtimeAgent, RealtimeRunner
 from agents.testing import ScriptedModel
 from provider import Reply
 
-from quorla import AsyncJob, Failure, Job
+from quorla import AsyncJob, Failure, Job, Worker
 from quorla.frameworks.openai_agents import durable
 from quorla.testing import ToolCall
 
@@ -294,3 +294,21 @@ def test_a_realtime_session_is_refused() -> None:
                 pass
 
     assert "can't record a realtime session" in refusal(in_memory(run)[0].wait())
+
+
+def test_a_trial_finds_a_tool_and_its_approval_whatever_the_id_of_the_call() -> None:
+    sent: list[str] = []
+    agent = Agent(name="a", model="smart", tools=[mail(sent, needs_approval=True)])
+    worker, cluster, ask = Worker(), site().cluster, running(agent)
+
+    @worker.function(trials=True)
+    async def tried(_: None, job: AsyncJob) -> Any:
+        return await ask(job)
+
+    site().script(calls(("send_mail", {"to": "ann"})), "Done", calls(("send_mail", {"to": "ann"})), "Done")
+    with cluster.serve(worker):
+        run = cluster.start(tried)
+        run.question().answer("yes")
+        assert run.result == "Done"
+        assert '"same"' in cluster.quorla("job", "trial", "--function", "tried", "-o", "json")
+    assert sent == ["ann"] and len(site().provider.requests) == 4

@@ -1,7 +1,8 @@
 // The models of the AI SDK, with their requests sent to the cluster in the format that they had.
 
-import type { LanguageModel } from "ai";
+import { APICallError, type LanguageModel } from "ai";
 import { Failure } from "../errors.js";
+import { isBudgetRefusal } from "../steps/failures.js";
 import type { Job } from "../steps/job.js";
 import { TURN_HEADER } from "../steps/models.js";
 
@@ -40,9 +41,20 @@ export function clusterModel(model: LanguageModel, job: Job<unknown>): Model {
     get supportedUrls() {
       return load(modelId, job).then(({ supportedUrls }) => supportedUrls);
     },
-    doGenerate: async (options) => (await load(modelId, job)).doGenerate(stateless(options)),
-    doStream: async (options) => (await load(modelId, job)).doStream(stateless(options)),
+    doGenerate: async (options) => final((await load(modelId, job)).doGenerate(stateless(options))),
+    doStream: async (options) => final((await load(modelId, job)).doStream(stateless(options))),
   };
+}
+
+/** The SDK would repeat a request that a budget has refused, because its status is 429. */
+async function final<T>(request: PromiseLike<T>): Promise<T> {
+  try {
+    return await request;
+  } catch (error) {
+    throw APICallError.isInstance(error) && isBudgetRefusal(error)
+      ? Object.assign(error, { isRetryable: false })
+      : error;
+  }
 }
 
 function formatAndName(model: LanguageModel): [format: string, name: string] {

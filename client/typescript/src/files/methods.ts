@@ -21,7 +21,7 @@ export interface FilesVersion {
 export interface PutOptions extends Abortable {
   /** The set becomes the newest version of this name. */
   name?: string;
-  /** False also sends `.git`, `.env*`, `.DS_Store`, and what `.gitignore` and `.quorlaignore` name. */
+  /** False also sends `.git`, `.env*`, credentials, and what git or `.quorlaignore` excludes. */
   ignore?: boolean;
 }
 

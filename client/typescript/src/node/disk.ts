@@ -17,7 +17,7 @@ import {
 } from "../files/listing.js";
 import type { EntrySource, Store } from "../files/store.js";
 import { randomHex } from "../wire.js";
-import { isSkipped, NO_RULES, type Rules, rulesAbove, rulesIn } from "./rules.js";
+import { isSkipped, type Rules, rulesAbove, rulesIn } from "./rules.js";
 
 const SKIPPED_NAMED_MAX = 5;
 
@@ -29,12 +29,12 @@ export async function scan(named: string | URL, ignore: boolean): Promise<EntryS
   const found = new Map<string, Stats>();
   const skipped: string[] = [];
   let bytes = 0;
-  const walk = async (prefix: string, above: Rules): Promise<void> => {
-    const rules = ignore ? rulesIn(join(root, prefix), above) : above;
+  const walk = async (prefix: string, above: Rules | undefined): Promise<void> => {
+    const rules = above && rulesIn(join(root, prefix), above);
     for (const name of await fs.readdir(join(root, prefix), "buffer")) {
       const path = prefix + pathText(name);
       const status = await fs.lstat(join(root, path));
-      if (ignore && isSkipped(rules, join(root, path), status.isDirectory())) {
+      if (rules && isSkipped(rules, join(root, path), status.isDirectory())) {
         skipped.push(path);
         continue;
       }
@@ -45,7 +45,7 @@ export async function scan(named: string | URL, ignore: boolean): Promise<EntryS
       checkSize(found.size, bytes);
     }
   };
-  await walk("", (ignore && rulesAbove(root)) || NO_RULES);
+  await walk("", ignore ? rulesAbove(root) : undefined);
   const more = skipped.splice(SKIPPED_NAMED_MAX).length;
   if (skipped.length)
     log.warn(`the upload of ${root} skips ${JSON.stringify(skipped)}${more ? ` and ${more} more` : ""}`);

@@ -5,7 +5,7 @@ import { type Dirent, existsSync, readdirSync, readFileSync, realpathSync, statS
 import { homedir } from "node:os";
 import { basename, dirname, isAbsolute, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isSkipped, NO_RULES, type Rules, rulesAbove, rulesIn } from "./rules.js";
+import { isSkipped, type Rules, rulesAbove, rulesIn } from "./rules.js";
 
 /** Files and directories of a project. A script in a larger directory must not delay the start of its worker. */
 const ENTRIES_MAX = 10_000;
@@ -69,7 +69,7 @@ function filesIn(root: string): string[] {
       else files.push(path);
     }
   };
-  walk(root, rulesAbove(root) ?? NO_RULES);
+  walk(root, rulesAbove(root));
   return files;
 }
 

@@ -1,7 +1,7 @@
 // An error as the cluster records it: a text for people, and structured fields for programs.
 
 import { inspect, types } from "node:util";
-import { Failure, JobNotSucceeded } from "../errors.js";
+import { BudgetExceeded, Failure, JobNotSucceeded } from "../errors.js";
 import type { RetryOn } from "../retries.js";
 import type { CallEnd, JobFailure, Payload } from "../types.js";
 import { encode, InvalidValue } from "../values.js";
@@ -12,6 +12,7 @@ const UNFIT = 65;
 const DETAILS_BYTES_MAX = 16 * 1024;
 const MESSAGE_BYTES_MAX = 4096;
 const CAUSES_MAX = 32;
+const WRAPPERS_MAX = 6;
 
 export type End = Omit<CallEnd, "job" | "fence">;
 
@@ -60,6 +61,17 @@ export function limited(text: string, name: string, bytesMax = RESULT_BYTES_MAX)
   return text;
 }
 
+/** Whether a budget has refused an expense, or the request of any client of a model. Frameworks wrap such errors. */
+export function isBudgetRefusal(error: unknown, depth = 0): boolean {
+  if (error instanceof BudgetExceeded) return true;
+  if (typeof error !== "object" || !error || depth > WRAPPERS_MAX) return false;
+  // The clients of OpenAI and Anthropic have the body in `error`, and Vercel's AI SDK in `data`, or only as text.
+  const { code, responseBody, error: body, data, lastError, cause } = error as Record<string, unknown>;
+  if (code === "budget_exceeded") return true;
+  if (typeof responseBody === "string" && responseBody.includes('"code":"budget_exceeded"')) return true;
+  return [body, data, lastError, cause].some((inner) => isBudgetRefusal(inner, depth + 1));
+}
+
 function brief({ type, message }: Failure) {
   return { type: cut(type, MESSAGE_BYTES_MAX), message: cut(message, MESSAGE_BYTES_MAX) };
 }
@@ -72,6 +84,7 @@ function asFailure(error: unknown): Failure {
     return new Failure(error.message, {
       type: error.name === "Error" ? error.constructor.name : error.name,
       cause: error.cause,
+      retry: !isBudgetRefusal(error),
     });
   }
   return new Failure(typeof error === "string" ? error : inspect(error), { type: "Error" });

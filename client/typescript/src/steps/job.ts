@@ -106,6 +106,8 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
    */
   readonly fence: bigint;
   readonly attempt: number;
+  /** Whether it is a run of `quorla job trial`. Its steps then get recorded results, and don't run. */
+  readonly isTrial: boolean;
   readonly key?: string;
   readonly arrayIndex?: number;
   readonly deadlineMs?: number;
@@ -137,6 +139,7 @@ export class Job<State = Record<string, unknown>> extends FileMethods {
     this.function = told.function;
     this.fence = told.fence;
     this.attempt = told.attempt;
+    this.isTrial = told.is_trial ?? false;
     this.key = told.key ?? undefined;
     this.arrayIndex = told.array_index ?? undefined;
     this.deadlineMs = told.deadline_ms ?? undefined;

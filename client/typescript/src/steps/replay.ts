@@ -16,7 +16,7 @@ const TASK = "~";
 /** Used in place of the previous step if the function has just begun, or has awaited something that is not a step. */
 export const START = digest("start");
 export const UNKNOWN = digest("unknown");
-/** The same for a request to a model within `job.step`. */
+/** The same for a request to a model within `job.step`. Nodes know it too, for the report of a trial. */
 export const WITHIN_STEP = digest("within");
 
 export interface StepPosition {

@@ -1,7 +1,7 @@
 // The steps of one attempt: each runs once, however often the function begins again.
 
 import { Client } from "../client.js";
-import { log, Refused } from "../errors.js";
+import { Failure, log, Refused } from "../errors.js";
 import { attached, resultText, storeResult, valueLimits } from "../files/large.js";
 import { Store } from "../files/store.js";
 import type { Link } from "../link.js";
@@ -171,6 +171,7 @@ export class Runner {
 
   /** Runs an effect that is no step. The cluster first learns what has led to it. */
   effect<T>(work: () => Promise<T>): Promise<T> {
+    this.#checkMayAct("have an effect that is no step");
     if (!scope.getStore()?.step) this.failures.actOn();
     return this.waiting.during(async () => {
       // A job that can't have steps does not begin again after them either.
@@ -277,9 +278,11 @@ export class Runner {
       return settle(end);
     };
     const hasUndo = step.terms.undo !== undefined;
-    if (step.record || !hasUndo || !(await this.#announce(step, body))) {
-      const earlier = step.record || hasUndo || this.link.fakesSteps ? (await settle()).run : undefined;
+    const asksFirst = step.record || hasUndo || this.link.fakesSteps || this.call.is_trial;
+    if (step.record || !hasUndo || this.call.is_trial || !(await this.#announce(step, body))) {
+      const earlier = asksFirst ? (await settle()).run : undefined;
       if (earlier) return this.#ended(step, earlier);
+      this.#checkMayAct(`run the step ${step.name}`);
       await this.#proceeds(step);
       if (hasUndo) this.finishing++;
     }
@@ -470,6 +473,11 @@ export class Runner {
     const some = any ? steps.slice(0, AWAITED_MAX - alarms.length) : steps.slice(0, 1);
     const awaited = alarms.length ? { steps: [...some, ...alarms], any: true } : { steps, any };
     return (await this.#post<api.StepsAwaited>("await", awaited)).waits;
+  }
+
+  /** R236: throws in a run of a trial. */
+  #checkMayAct(what: string): void {
+    if (this.call.is_trial) throw new Failure(`a run of a trial can't ${what}`, { retry: false });
   }
 
   /** The step has no end yet. */

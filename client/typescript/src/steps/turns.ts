@@ -3,6 +3,7 @@
 /** Fields that don't make a request another one, by route. */
 const INCIDENTAL: Record<string, string[]> = {
   responses: ["prompt_cache_key", "metadata", "client_metadata"],
+  "responses/compact": ["prompt_cache_key", "metadata", "client_metadata"],
   messages: ["metadata"],
 };
 /** What may change in a turn of an agent. */

@@ -27,20 +27,16 @@ export interface Format {
   state?: string[];
 }
 
-export const COUNT_TOKENS = "messages/count_tokens";
+const STATE = ["previous_response_id", "conversation", "prompt", "background"];
+export const COUNTS_OF_TOKENS = ["messages/count_tokens", "responses/input_tokens"];
 export const FORMATS = new Map<string, Format>([
   ["chat/completions", { answer: completion, events: chunks }],
   ["embeddings", { answer: embeddings }],
-  [
-    "responses",
-    {
-      answer: response,
-      events: responseEvents,
-      state: ["previous_response_id", "conversation", "prompt", "background"],
-    },
-  ],
-  ["messages", { answer: message, events: messageEvents, state: ["container", "thread"] }],
-  [COUNT_TOKENS, { answer: (body) => ({ input_tokens: inputTokens(body) }), state: ["container", "thread"] }],
+  ["responses", { answer: response, events: responseEvents, state: STATE }],
+  ["responses/compact", { answer: compaction, state: STATE }],
+  ["responses/input_tokens", { answer: (body) => ({ input_tokens: inputTokens(body) }), state: STATE }],
+  ["messages", { answer: message, events: messageEvents, state: ["thread"] }],
+  ["messages/count_tokens", { answer: (body) => ({ input_tokens: inputTokens(body) }), state: ["thread"] }],
 ]);
 
 /** The server-sent events of an answer. A real cluster has recorded them in it. */
@@ -207,4 +203,10 @@ function messageEvents(_: ModelRequest, whole: ReturnType<typeof message>): obje
 
 function words(content: string | null | undefined): string[] {
   return content?.match(/\s*\S+|\s+/g) ?? [];
+}
+
+function compaction(body: ModelRequest, said: unknown): object {
+  const whole = response(body, said);
+  const item = { type: "compaction", id: `cmp_${whole.id}`, encrypted_content: typeof said === "string" ? said : "" };
+  return { ...whole, object: "response.compaction", output: [item] };
 }

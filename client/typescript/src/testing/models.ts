@@ -9,7 +9,7 @@ import { sha256 } from "../node/project.js";
 import { modelIdentity } from "../steps/turns.js";
 import { randomHex } from "../wire.js";
 import type { Fake } from "./fakes.js";
-import { COUNT_TOKENS, FORMATS, type Format, type ModelRequest, stream } from "./formats.js";
+import { COUNTS_OF_TOKENS, FORMATS, type Format, type ModelRequest, stream } from "./formats.js";
 import type { Node } from "./node.js";
 import { JobRecord } from "./record.js";
 import { isKept } from "./stops.js";
@@ -20,6 +20,8 @@ const PATH = /^\/v1(?:\/jobs\/([^/]+)\/attempts\/(\d+)(?:\/v1)?)?\/([^?]*)/;
 
 /** An error in place of an answer. The client throws its own error for the status. */
 export class ModelError extends Error {
+  /** Ends a stream with it, in place of a status. A real cluster does that once a stream has begun. */
+  isInStream = false;
   constructor(
     readonly status = 502,
     message = "no provider answered",
@@ -93,13 +95,12 @@ export class Models {
       if (body.stream && format.events) send(200, "text/event-stream", stream(format, body, answer));
       else send(200, "application/json", JSON.stringify(answer));
     } catch (thrown) {
-      const { status, message, code } =
+      const { status, message, code, isInStream } =
         thrown instanceof ModelError ? thrown : new ModelError(500, String(thrown), "script_failed");
-      send(
-        status,
-        "application/json",
-        JSON.stringify({ type: "error", error: { message, type: "api_error", param: null, code } }),
-      );
+      const error = { message, type: "api_error", param: null, code };
+      const event = JSON.stringify({ ...error, type: "error", sequence_number: 0, error });
+      if (isInStream) send(200, "text/event-stream", `event: error\ndata: ${event}\n\n`);
+      else send(status, "application/json", JSON.stringify({ type: "error", error }));
     }
   }
 
@@ -144,6 +145,6 @@ export class Models {
     const name = JSON.stringify(body.model);
     if (!fake)
       throw new ModelError(404, `there is no model ${name}: use cluster.model(${name}, ...)`, "model_not_found");
-    return format.answer(body, route === COUNT_TOKENS ? null : await fake.next(body));
+    return format.answer(body, COUNTS_OF_TOKENS.includes(route) ? null : await fake.next(body));
   }
 }

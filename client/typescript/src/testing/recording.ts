@@ -210,8 +210,8 @@ export class Recording {
     else if (next) this.replay.differs(where, change("request", next) ?? "");
     else this.#isNew(where, "the export has no such request");
     if (found?.failure) {
-      const { status, error } = bodyIn(found.failure.details);
-      throw new ModelError(status, error.message, error.code);
+      const { status, error, is_in_stream } = bodyIn(found.failure.details);
+      throw Object.assign(new ModelError(status, error.message, error.code), { isInStream: Boolean(is_in_stream) });
     }
     const answer = bodyIn(found?.result);
     if (answer?.not_recorded)

@@ -29,6 +29,7 @@ export function retry(node: Node, job: JobRecord, changes: Changes): api.Submitt
     throw invalid(`${attempt}: ${why}; to run it anyway, add --ignore-after`);
   }
   const undone = job.undoes && slotOfUndo(node, job, attempt);
+  if (job.shown.retried_by) throw invalid(`${attempt}: it was retried already, as ${job.shown.retried_by}`);
   if (latest) throw invalid(`${attempt}: only a whole run of a definition has a latest version`);
   const next = new JobRecord({ ...job.request, not_before_ms: undefined, ...(budget && { budget }) }, node.now);
   next.earlier = job.stepsLeftBehind();
@@ -66,7 +67,10 @@ export function retry(node: Node, job: JobRecord, changes: Changes): api.Submitt
     slot.isVoid ||= number >= first;
   });
   next.shown.retry_of = job.id;
-  return { job_id: node.accept(next, true).id, existing: false };
+  const { id } = node.accept(next, true);
+  // R224
+  if (!job.hasSucceeded) job.shown.retried_by = id;
+  return { job_id: id, existing: false };
 }
 
 /** R153: only the latest try of an undo is retried, and only while the effect of its step is there and not needed. */

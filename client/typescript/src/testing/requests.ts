@@ -177,8 +177,8 @@ function check(request: JobRequest): void {
     [request.workspace && request.key, "it has a key and a workspace"],
     [isSandboxed(request) && request.function, "only commands have a sandbox; a function runs in its worker"],
     [
-      request.allow_functions?.length && request.network !== "cluster" && !Array.isArray(request.network),
-      "`allow_functions` needs the network `cluster` or a list of hosts",
+      request.allow_functions?.length && (request.network === "none" || !isSandboxed({ ...request, image: undefined })),
+      "`allow_functions` needs a sandbox with a network",
     ],
     [request.name != null && !isName(request.name), "its name may have letters, digits, spaces and . _ - / :"],
   ];

@@ -118,6 +118,8 @@ export class Execution implements Host {
 
   async #invoke(): Promise<Exit> {
     const { call, offer } = this;
+    if (call.is_trial && !offer.described.trials)
+      throw new Failure(`${call.function} does not allow trials in this worker`, { retry: false });
     const { store } = this.#runner;
     const given = toText(call.large_input ? await readInput(store, call.large_input) : call.input);
     const plain = decode(given, "input", store);

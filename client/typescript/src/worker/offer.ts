@@ -36,6 +36,8 @@ export interface OfferOptions extends Omit<FunctionOptions, "retryOn"> {
   timezone?: string;
   /** What happens to due times that pass during an outage. Default: `once`. */
   missed?: Missed;
+  /** Allows `quorla job trial`. The function's code outside of steps must then have no effects. */
+  trials?: boolean;
 }
 export type Handler<V = unknown, R = unknown, S = Record<string, unknown>> = (value: V, job: Job<S>) => R;
 export type CallMiddleware = (value: unknown, job: Job, next: Next) => unknown;
@@ -51,7 +53,8 @@ export interface Offer extends Pick<FunctionOptions, "input" | "result"> {
 export type Offers = ReadonlyMap<string, Offer>;
 
 export function offerOf(name: string, options: OfferOptions, handler: Handler): Offer {
-  const { version, description, input, result, retryOn: given, schedule, every, timezone, missed, ...others } = options;
+  const { version, description, input, result, retryOn: given, schedule, every, timezone, missed, ...rest } = options;
+  const { trials, ...others } = rest;
   const retryOn = given === undefined ? undefined : new RetryOn(given);
   const defaults = { ...others, retryOn: retryOn?.codes };
   const schemas = {
@@ -64,7 +67,7 @@ export function offerOf(name: string, options: OfferOptions, handler: Handler): 
     result,
     retryOn,
     schedule: scheduleOf({ schedule, every, timezone, missed }),
-    described: { name, version, description, defaults: defaultFields(defaults), ...schemas },
+    described: { name, version, description, defaults: defaultFields(defaults), ...schemas, ...(trials && { trials }) },
   };
 }
 

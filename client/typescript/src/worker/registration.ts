@@ -47,7 +47,8 @@ export class Registration {
   ): Promise<api.WorkPage> {
     for (const left = [...described]; left.length;) await this.#send("/v1/functions", { functions: portion(left) });
     const functions = described.map(({ name, version }) => ({ name, version }));
-    const worker = { ...opening, functions, worker: this.id, reads_files: true };
+    const runs_trials = described.some(({ trials }) => trials) || undefined;
+    const worker = { ...opening, functions, worker: this.id, reads_files: true, runs_trials };
     const sources = described.flatMap(({ name, version, source }) => (source && !version ? [[name, source]] : []));
     return this.#page("/v1/workers", { ...worker, sources: Object.fromEntries(sources) });
   }

@@ -164,6 +164,37 @@ fn a_step_that_is_added_to_a_stored_definition_gets_its_defaults() {
 }
 
 #[test]
+fn a_default_is_found_beside_the_values_that_steps_have_of_their_own() {
+    let text = r#"
+        name = "d"
+        secrets = { PAY = "test" }
+        timeout = "1h"
+        steps = [
+          { name = "a", command = ["a"], timeout = "5m", secrets = { MAIL = "mail" } },
+          { name = "b", command = ["b"] },
+          { name = "c", command = ["c"] },
+        ]
+    "#;
+    let stored = accepted(text);
+    let mut draft = Draft::parse(&crate::as_file(&stored).unwrap()).unwrap();
+    draft.set(None, "secrets.PAY", json!("live")).unwrap();
+    assert_eq!(accepted(&draft.to_string()), accepted(&text.replace("test", "live")), "{draft}");
+    let new = draft.add_step(After::All).unwrap();
+    draft.set(Some(&new), "command", json!(["c"])).unwrap();
+    let next = accepted(&draft.to_string());
+    assert_eq!(next.steps[3].job, next.steps[2].job, "{draft}");
+    assert!(crate::keys_that_new_steps_lack(&stored, &next).is_empty());
+}
+
+#[test]
+fn a_new_step_that_lacks_what_all_others_have_is_named() {
+    let steps = "{ name = 'a', command = ['a'], timeout = '5m' }, { name = 'b', command = ['b'], timeout = '1h' }";
+    let stored = accepted(&format!("name = 'd'\nsteps = [{steps}]"));
+    let next = accepted(&format!("name = 'd'\nsteps = [{steps}, {{ name = 'c', command = ['c'] }}]"));
+    assert_eq!(crate::keys_that_new_steps_lack(&stored, &next), [("c".to_owned(), vec!["timeout".to_owned()])]);
+}
+
+#[test]
 fn the_program_of_a_file_becomes_its_first_step() {
     let mut draft = Draft::parse("name = 'd'\ncommand = ['x', '{}']\ntasks = '1-3'\nattempts = 2\n").unwrap();
     let before = accepted(&draft.to_string());

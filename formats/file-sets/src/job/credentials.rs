@@ -1,40 +1,14 @@
-//! Finds the files in which tools keep credentials. A job's `HOME` is its directory, so `--save .` stores them.
+//! Finds the files in which tools keep credentials. A job saves them if its `HOME` is its directory.
 
 use super::some_of;
+use crate::credentials;
 use crate::entry::Entry;
 use crate::list::List;
 use crate::path::SetPath;
 use crate::scan::Scan;
 
-/// As seen from `HOME`.
-const KNOWN: [&str; 26] = [
-    ".aws/credentials",
-    ".azure/msal_token_cache.json",
-    ".cache/huggingface/token",
-    ".cargo/credentials",
-    ".cargo/credentials.toml",
-    ".claude/.credentials.json",
-    ".codex/auth.json",
-    ".config/containers/auth.json",
-    ".config/gcloud/application_default_credentials.json",
-    ".config/gcloud/credentials.db",
-    ".config/gh/hosts.yml",
-    ".config/git/config",
-    ".config/git/credentials",
-    ".config/rclone/rclone.conf",
-    ".docker/config.json",
-    ".gem/credentials",
-    ".git-credentials",
-    ".gitconfig",
-    ".kube/config",
-    ".my.cnf",
-    ".netrc",
-    ".npmrc",
-    ".pgpass",
-    ".pypirc",
-    ".terraform.d/credentials.tfrc.json",
-    ".vault-token",
-];
+/// Settings that often have a token.
+const SETTINGS: [&str; 3] = [".config/git/config", ".gitconfig", ".npmrc"];
 /// Installed packages have such files too, without credentials of the job's user.
 const PACKAGES: [&str; 2] = ["node_modules", "site-packages"];
 
@@ -57,8 +31,7 @@ fn may_have_credentials(scan: &Scan, entry: &Entry) -> bool {
     let is_key = name.starts_with(b"id_")
         && !name.ends_with(b".pub")
         && path.parent().is_some_and(|parent| parent.ends_with(".ssh"));
-    let is_known =
-        || KNOWN.iter().any(|known| entry.path.as_bytes().ends_with(known.as_bytes()) && path.ends_with(known));
+    let is_known = || credentials::is_known(path) || SETTINGS.iter().any(|settings| path.ends_with(settings));
     // Every clone has this file, so its content decides.
     let is_clone_with_password = || {
         let first = entry.pieces().next().filter(|_| path.ends_with(".git/config"));

@@ -7,11 +7,13 @@ use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::Arc;
 
 use rustix::fs::{AtFlags, Dir, FileType, Mode, fgetxattr, openat, readlinkat, statat};
 use rustix::io::Errno;
 
 use super::known::FileStatus;
+use super::secrets::Secrets;
 use crate::error::Error;
 use crate::path::{SetPath, components};
 use crate::root::{DIRECTORY, Root};
@@ -31,6 +33,7 @@ pub struct JobDirectory {
     opaque: BTreeSet<SetPath>,
     /// The absolute paths under which the job knows it.
     places: Vec<PathBuf>,
+    pub(super) secrets: Option<Arc<dyn Secrets>>,
 }
 
 /// What is at a path.
@@ -79,7 +82,13 @@ impl JobDirectory {
     /// The directory `own`, which the job knows as one of `places`.
     #[must_use]
     pub fn new(own: Root, places: Vec<PathBuf>) -> Self {
-        Self { roots: vec![own], opaque: BTreeSet::new(), places }
+        Self { roots: vec![own], opaque: BTreeSet::new(), places, secrets: None }
+    }
+
+    /// Keeps the files in which the job has written one of these out of what is saved.
+    #[must_use]
+    pub fn with_secrets(self, secrets: Option<Arc<dyn Secrets>>) -> Self {
+        Self { secrets, ..self }
     }
 
     /// Adds the files of an image, over which the directory was mounted. Call it with the rights of the overlay's mounter, which

@@ -12,6 +12,7 @@ use std::path::Path;
 use quorla_api::REMOVED_PATH;
 
 use super::directory::{Destination, JobDirectory, Node};
+use super::secrets::{self, FileToSave};
 use super::{credentials, parents, some_of};
 use crate::entry::{Content, Entry, Kind};
 use crate::error::Error;
@@ -37,7 +38,7 @@ pub struct Saving {
     pub scan: Scan,
     /// The set for [`Saved::removed`](quorla_api::Saved::removed), if the job has removed files.
     pub removed: Option<Scan>,
-    /// Why the set lacks content: named paths of which nothing is saved, and files in them that could not be read.
+    /// Why the set lacks content: named paths of which nothing is saved, and files in them that could not be read or have a secret.
     pub faults: Vec<String>,
     /// What the job's user should know about the set.
     pub warnings: Vec<String>,
@@ -60,6 +61,7 @@ struct Saver<'a> {
     left_out: Vec<(SetPath, String)>,
     /// What is left out although it may have content of the job.
     lost: Vec<(SetPath, String)>,
+    with_secrets: Vec<SetPath>,
     /// Paths that are left out although they exist. They do not count as removed.
     unread: BTreeSet<SetPath>,
     dangling: Vec<SetPath>,
@@ -92,6 +94,7 @@ pub fn save(
         copies: BTreeMap::new(),
         left_out: Vec::new(),
         lost: Vec::new(),
+        with_secrets: Vec::new(),
         unread: BTreeSet::new(),
         dangling: Vec::new(),
         progress,
@@ -101,7 +104,7 @@ pub fn save(
         let at = link.at.clone();
         saver.decide(link).or_else(|error| saver.leave_out(at, error))?;
     }
-    let times = saver.hash()?;
+    let times = saver.hash(given)?;
     let list = saver.take_list()?;
     let is_removed = |entry: &&Entry| saver.is_removed(entry, &list);
     let removed = List::of_checked(given.entries().iter().filter(is_removed).cloned().collect());
@@ -112,6 +115,7 @@ pub fn save(
     faults.extend(
         with_reasons(&mut saver.lost).map(|lost| format!("these must be readable copies, or be removed: {lost}")),
     );
+    faults.extend(secrets::fault(&mut saver.with_secrets));
     let mut warnings = saver.warnings();
     let scan = Scan::gathered(list, directory.roots.clone(), saver.elsewhere).with_times(&times);
     warnings.extend(credentials::warning(&scan, given));
@@ -314,7 +318,7 @@ impl Saver<'_> {
             && !std::iter::once(path.clone()).chain(parents(path)).any(|path| self.unread.contains(&path))
     }
 
-    fn hash(&mut self) -> Result<Times, Error> {
+    fn hash(&mut self, given: &List) -> Result<Times, Error> {
         let mut buffer = Vec::new();
         let mut times = Times::default();
         for mut entry in std::mem::take(&mut self.entries) {
@@ -323,8 +327,15 @@ impl Saver<'_> {
                 let (root, real) = self.elsewhere.get(path).map_or((0, path), |(root, real)| (*root, real));
                 let file = FileToHash::open(&self.directory.roots[root], real);
                 let file = file.inspect(|file| times.note_file(path.clone(), &file.metadata));
-                match file.and_then(|file| file.content(&mut buffer, self.progress)) {
-                    Ok(hashed) => *content = hashed,
+                let file = file.map(|file| FileToSave { file, root, given: given.get(path) });
+                match file.and_then(|file| self.directory.content_without_secrets(&file, &mut buffer, self.progress)) {
+                    Ok(Some(hashed)) => *content = hashed,
+                    Ok(None) => {
+                        self.entries.extend(path.parent().map(|path| Entry { path, kind: Kind::Directory }));
+                        self.unread.insert(path.clone());
+                        self.with_secrets.push(path.clone());
+                        continue;
+                    }
                     Err(error) => {
                         self.entries.extend(path.parent().map(|path| Entry { path, kind: Kind::Directory }));
                         self.leave_out(entry.path, error)?;

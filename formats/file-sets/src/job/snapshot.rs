@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use super::directory::{JobDirectory, Node, OpenDirectory};
 use super::known::{FileStatus, Known, trusted_before_ns};
+use super::secrets::{self, FileToSave};
 use super::{credentials, parents, some_of};
 use crate::entry::{Content, Entry, Kind, NANOSECONDS};
 use crate::error::Error;
@@ -38,6 +39,8 @@ pub struct Snapshot {
     pub known: Known,
     /// The pieces of the files that were not known.
     pub pieces_read: usize,
+    /// Names the files that are left out because they have a secret.
+    pub fault: Option<String>,
     /// What the job's user should know about the set.
     pub warnings: Vec<String>,
 }
@@ -52,6 +55,7 @@ struct Walk<'a> {
     /// The files that only the image has.
     elsewhere: BTreeMap<SetPath, (usize, SetPath)>,
     left_out: Vec<String>,
+    with_secrets: Vec<SetPath>,
     pieces_read: usize,
     buffer: Vec<u8>,
     progress: &'a mut dyn FnMut(u64) -> bool,
@@ -74,17 +78,18 @@ pub fn snapshot(
         tally: Tally::default(),
         elsewhere: BTreeMap::new(),
         left_out: Vec::new(),
+        with_secrets: Vec::new(),
         pieces_read: 0,
         buffer: Vec::new(),
         progress,
     };
     walk.children(&directory.top()?)?;
-    let Walk { entries, statuses, elsewhere, left_out, pieces_read, .. } = walk;
+    let Walk { entries, statuses, elsewhere, left_out, mut with_secrets, pieces_read, .. } = walk;
     let scan = Scan::gathered(List::new(entries)?, directory.roots.clone(), elsewhere);
     let not_saved = (!left_out.is_empty()).then(|| format!("not saved in its workspace: {}", some_of(&left_out)));
     let warnings = not_saved.into_iter().chain(credentials::warning(&scan, known.list())).collect();
     let known = Known::new(Arc::clone(scan.list()), |entry| statuses.get(&entry.path).copied());
-    Ok(Snapshot { scan, known, pieces_read, warnings })
+    Ok(Snapshot { scan, known, pieces_read, fault: secrets::fault(&mut with_secrets), warnings })
 }
 
 impl Walk<'_> {
@@ -113,7 +118,13 @@ impl Walk<'_> {
             None => return Ok(()),
             Some(Node::Special(what)) => return Err(Error::Special { path: path.to_string(), what }),
             Some(Node::Link(target)) => Kind::Link(self.portable(path, target).into()),
-            Some(Node::File { root, status, .. }) => Kind::File(self.content(path, root, status)?),
+            Some(Node::File { root, status, .. }) => {
+                let Some(content) = self.content(path, root, status)? else {
+                    self.with_secrets.push(path.clone());
+                    return Ok(());
+                };
+                Kind::File(content)
+            }
             Some(Node::Directory(directory)) => {
                 let before = self.entries.len();
                 self.children(&directory)?;
@@ -136,7 +147,8 @@ impl Walk<'_> {
         names.join(&b'/')
     }
 
-    fn content(&mut self, path: &SetPath, root: usize, status: FileStatus) -> Result<Content, Error> {
+    /// `None` if it has a secret.
+    fn content(&mut self, path: &SetPath, root: usize, status: FileStatus) -> Result<Option<Content>, Error> {
         let known = self.known.content(path, status).cloned();
         if root > 0 {
             self.elsewhere.insert(path.clone(), (root, path.clone()));
@@ -144,14 +156,15 @@ impl Walk<'_> {
             self.statuses.insert(path.clone(), status);
         }
         let content = match known {
-            Some(content) => content,
+            Some(content) => Some(content),
             None => {
                 let file = FileToHash::open(&self.directory.roots[root], path)?;
-                let content = file.content(&mut self.buffer, self.progress)?;
-                self.pieces_read += content.hashes.len();
+                let file = FileToSave { file, root, given: self.known.list().get(path) };
+                let content = self.directory.content_without_secrets(&file, &mut self.buffer, self.progress)?;
+                self.pieces_read += content.as_ref().map_or(0, |content| content.hashes.len());
                 content
             }
         };
-        Ok(Content { attributes: Some(status.attributes), ..content })
+        Ok(content.map(|content| Content { attributes: Some(status.attributes), ..content }))
     }
 }

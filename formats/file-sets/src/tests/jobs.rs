@@ -6,12 +6,13 @@ use std::sync::Arc;
 use proptest::prelude::{ProptestConfig, Strategy as _, prop};
 use proptest::proptest;
 use quorla_api::FilesFrom;
+use quorla_api::limits::PIECE_BYTES_MAX;
 use rustix::fs::{CWD, FileType, Mode, mknodat};
 use tempfile::TempDir;
 
 use super::{list, path, sample};
-use crate::job::{Given, JobDirectory, Saving, read_removed, save, start};
-use crate::{Links, Root, WriteOptions, write};
+use crate::job::{Given, JobDirectory, Known, Processes, Saving, Secrets, read_removed, save, snapshot, start};
+use crate::{Links, Root, Scan, WriteOptions, write};
 
 /// The job knows the directory as `/job`.
 fn directory(lines: &[&str]) -> (TempDir, JobDirectory) {
@@ -102,6 +103,37 @@ fn files_with_credentials_are_named_unless_the_job_was_given_them() {
     let (_place, directory) = directory(&lines);
     let warnings = saved(&directory, &[], &[".netrc=given"]).warnings;
     assert!(warnings.concat().ends_with(": .gitconfig, .ssh/id_rsa, a/.git/config"), "{warnings:?}");
+}
+
+#[derive(Debug)]
+struct Password;
+
+impl Secrets for Password {
+    fn are_in(&self, bytes: &[u8]) -> bool {
+        String::from_utf8_lossy(bytes).contains("sesame")
+    }
+
+    fn bytes_max(&self) -> usize {
+        "sesame".len()
+    }
+}
+
+#[test]
+fn files_in_which_the_job_has_written_a_secret_are_left_out_and_named() {
+    let (place, directory) = directory(&["changed=open sesame", "given=sesame", "out/log=a sesame b", "result=1"]);
+    fs::write(place.path().join("large"), format!("{}sesame", "x".repeat(PIECE_BYTES_MAX - 3))).unwrap();
+    let directory = directory.with_secrets(Some(Arc::new(Password)));
+    let paths = |scan: &Scan| scan.list().entries().iter().map(|entry| entry.path.to_string()).collect::<Vec<_>>();
+
+    let saving = saved(&directory, &[], &["changed=closed", "given=sesame"]);
+    assert_eq!(paths(&saving.scan), ["given", "out", "result"]);
+    assert!(saving.faults.concat().ends_with("left out: changed, large, out/log"), "{:?}", saving.faults);
+    assert!(saving.removed.is_none(), "a later step keeps the file that this one was given");
+
+    let known = Known::of_written(&Root::open(place.path()).unwrap(), Arc::new(list(&["given=sesame"])));
+    let version = snapshot(&directory, &known, Processes::Ended, &mut |_| true).unwrap();
+    assert_eq!(paths(&version.scan), ["given", "out", "result"]);
+    assert_eq!(version.fault.as_ref(), saving.faults.first());
 }
 
 #[test]

@@ -1,21 +1,20 @@
 //! The list of agents, which are functions with a key, and the page of one with its conversation and its state.
 
 mod conversation;
+mod state;
 
 use maud::{Markup, html};
 use quorla_client::{
-    ErrorBody, FunctionKey, KeyReply, KeyRequest, KeySummary, KeyView, KeysQuery, Reply, Request, StateView,
+    ErrorBody, FunctionKey, JobId, JobView, KeyReply, KeyRequest, KeySummary, KeyView, KeysQuery, Reply, Request,
     amount::size, limits::KEY_CALLS_SHOWN_MAX,
 };
 
 use super::output::Output;
 use crate::{
-    action::Action,
-    download,
     layout::Page,
     parts::{
-        address, address_for_agent, agent_address, block, columns, count, download_link, fact, hidden, job_address,
-        job_link, next_page, number, queue_link, sentence, state_words, text,
+        address, agent_address, columns, count, fact, job_address, job_link, next_page, number, queue_link, sentence,
+        state_words, text,
     },
     site::Fields,
     visit::{READ, Visit, ask},
@@ -37,7 +36,7 @@ pub(super) async fn list(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         }
         @if !page.agents.is_empty() {
             table.stack {
-                (columns(&["Key", "Function", "Now", "#Calls", "#State", "#Changed"]))
+                (columns(&["Key", "Function", "Queue", "Now", "#Calls", "#State", "#Changed"]))
                 tbody { @for agent in &page.agents { (row(visit, agent)) } }
             }
         }
@@ -48,13 +47,11 @@ pub(super) async fn list(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
 
 pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBody> {
     let of = query.agent()?;
-    let request = Request::Key(KeyRequest::Info { of: of.clone(), read: READ });
-    let view = ask!(visit, request, Reply::Key(KeyReply::Info(view)) => view);
+    let view = info(visit, &of, None).await?;
     let request = Request::Key(KeyRequest::State { of: of.clone(), version: None, read: READ });
     let state = ask!(visit, request, Reply::Key(KeyReply::State(state)) => state);
-    let (ended, live): (Vec<_>, Vec<_>) = view.newest.iter().partition(|call| call.state.is_ended());
-    let ended = visit.jobs(ended.iter().take(CALLS_SHOWN_MAX).map(|call| call.id).collect()).await?;
-    let inbox: Vec<_> = live.into_iter().rev().filter(|call| Some(call.id) != view.agent.running).collect();
+    let live = view.newest.iter().filter(|call| !call.state.is_ended());
+    let inbox: Vec<_> = live.rev().filter(|call| Some(call.id) != view.agent.running).collect();
     let current =
         visit.jobs(view.agent.running.or(inbox.first().map(|call| call.id)).into_iter().collect()).await?.pop();
     let output = match &current {
@@ -64,9 +61,8 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     let (words, class) =
         current.as_ref().map_or(("idle", "dim"), |call| state_words(call.state, call.phase, call.paused.is_some()));
     // Only the newest calls are listed, so older ones may wait, too.
-    let is_cut = ended.is_empty() && view.newest.len() == KEY_CALLS_SHOWN_MAX;
-    let calls: Vec<_> = ended.iter().rev().chain(&current).collect();
-    let conversation = conversation::section(visit, &calls, view.agent.calls).await?;
+    let is_cut = view.newest.len() == KEY_CALLS_SHOWN_MAX && view.newest.iter().all(|call| !call.state.is_ended());
+    let conversation = calls(visit, &of, &view, current.as_ref(), query.optional("before")?).await?;
     let name = format!("{} {}", of.function, of.key);
     let main = html! {
         h1 { (text(&name)) " is " span class=[(class != "dim").then_some(class)] { (words) } }
@@ -80,7 +76,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         }
         (conversation)
         @if let Some(output) = &output { (output.section(&html! { "Output" })) }
-        section id="state" { h2 { "State" } (state_and_versions(visit, &of, &view, &state)) }
+        section id="state" { h2 { "State" } (state::section(visit, &of, &view.versions, &state)) }
     };
     let aside = html! {
         @if !inbox.is_empty() {
@@ -106,6 +102,52 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     Ok(Page::new("Agents", name, main).with_aside(aside))
 }
 
+async fn info(visit: &Visit, of: &FunctionKey, before: Option<JobId>) -> Result<KeyView, ErrorBody> {
+    let request = Request::Key(KeyRequest::Info { of: of.clone(), read: READ, before });
+    Ok(ask!(visit, request, Reply::Key(KeyReply::Info(view)) => *view))
+}
+
+/// One page of the conversation, the links to the others, and the questions of the current call.
+async fn calls(
+    visit: &Visit,
+    of: &FunctionKey,
+    view: &KeyView,
+    current: Option<&JobView>,
+    before: Option<JobId>,
+) -> Result<Markup, ErrorBody> {
+    let listed = match before {
+        Some(_) => info(visit, of, before).await?.newest,
+        None => view.newest.clone(),
+    };
+    // On the first page, the calls that wait are in the inbox.
+    let shown = listed.iter().filter(|call| before.is_some() || call.state.is_ended());
+    let mut shown: Vec<JobId> = shown.map(|call| call.id).collect();
+    let earlier = match shown.len() > CALLS_SHOWN_MAX {
+        true => Some(shown[CALLS_SHOWN_MAX - 1]),
+        false => listed.last().map(|call| call.id).filter(|_| listed.len() == KEY_CALLS_SHOWN_MAX),
+    };
+    shown.truncate(CALLS_SHOWN_MAX);
+    let shown = visit.jobs(shown).await?;
+    let calls: Vec<&JobView> = shown.iter().rev().chain(current.filter(|_| before.is_none())).collect();
+    let until_ms = before.and(shown.first()).and_then(|call| call.ended_ms).unwrap_or(u64::MAX);
+    let versions = &view.versions[view.versions.partition_point(|version| version.at_ms > until_ms)..];
+    let conversation = conversation::section(visit, &calls, view.agent.calls, versions).await?;
+    let questions = match current {
+        Some(call) => super::job::open_questions(visit, call).await?,
+        None => html! {},
+    };
+    Ok(html! {
+        (questions)
+        (conversation)
+        @if earlier.is_some() || before.is_some() {
+            p.row id="other-calls" {
+                @if let Some(call) = earlier { a href={ (agent_address(of)) "&before=" (call.to_string()) } { "Earlier calls" } }
+                @if before.is_some() { a href=(agent_address(of)) { "Latest calls" } }
+            }
+        }
+    })
+}
+
 fn row(visit: &Visit, agent: &KeySummary) -> Markup {
     let of = FunctionKey { queue: agent.queue.clone(), function: agent.function.clone(), key: agent.key.clone() };
     html! {
@@ -114,6 +156,7 @@ fn row(visit: &Visit, agent: &KeySummary) -> Markup {
             td data-label="Function" {
                 a href=(address("/console/agents", &[("function", &agent.function)])) { (agent.function) }
             }
+            td data-label="Queue" { (queue_link(&agent.queue)) }
             td.top {
                 @if let Some(call) = agent.running { a.running href=(job_address(call)) { "in a call" } }
                 @else { span.dim { "idle" } }
@@ -122,30 +165,6 @@ fn row(visit: &Visit, agent: &KeySummary) -> Markup {
             td.n data-label="State" { (agent.state_bytes.map_or_else(|| "–".to_owned(), size)) }
             td.n data-label="Changed" {
                 @if let Some(changed) = agent.changed_ms { (visit.clock.at(changed)) } @else { "–" }
-            }
-        }
-    }
-}
-
-fn state_and_versions(visit: &Visit, of: &FunctionKey, view: &KeyView, state: &StateView) -> Markup {
-    let FunctionKey { queue, function, key } = of.clone();
-    let roll_back = Action::RollBack { queue: queue.clone(), function: function.clone(), key: key.clone() };
-    let earlier = view.versions.iter().skip(1).find(|version| version.bytes.is_some());
-    html! {
-        @if let Some(state) = &state.state {
-            (block("State", state.as_bytes()))
-            (download_link(state.as_bytes(), &address_for_agent(download::STATE, of)))
-        } @else { p { "It has no state." } }
-        div.row {
-            @if let Some(earlier) = earlier {
-                (roll_back.form(visit, &html! {
-                    (hidden("version", &earlier.version.to_string()))
-                    button { "Roll back to version " (earlier.version) }
-                }))
-            }
-            @if state.state.is_some() { (Action::Reset { queue, function, key }.confirmed(visit, "Reset")) }
-            @if let Some(version) = &state.version {
-                small { "Version " (version.version) ", saved at " (visit.clock.at(version.at_ms)) "." }
             }
         }
     }

@@ -5,7 +5,8 @@ mod series;
 use maud::{Markup, html};
 use quorla_client::{
     BudgetPage, BudgetScope, BudgetView, BudgetsQuery, Cost, CostBy, CostQuery, CostReply, CostReport, CostRequest,
-    CostRow, ErrorBody, ErrorCode, Money, Reply, Request, limits::BUDGET_WARNING_PERCENT,
+    CostRow, ErrorBody, ErrorCode, Money, Reply, Request,
+    limits::{BUDGET_WARNING_PERCENT, COST_ROWS_MAX},
 };
 
 use self::series::{SERIES_MAX, Series};
@@ -14,6 +15,7 @@ use crate::{
     layout::Page,
     parts::{address, columns, count, hidden, job_link, next_page, number, text},
     site::Fields,
+    team,
     visit::{READ, Visit, ask},
 };
 
@@ -28,24 +30,69 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     let by: CostBy = label.as_deref().or(query.text("by")).unwrap_or("model").parse().map_err(invalid)?;
     let time = query.text("since").unwrap_or("30d");
     let since = time.parse().map_err(|error| invalid(format!("{error}")))?;
-    let asked = CostQuery { since, top: Some(ROWS_MAX), read: READ, ..CostQuery::by(by.clone()) };
+    let find = query.text("find").unwrap_or_default().trim();
+    let skipped = query.optional::<u32>("from")?.unwrap_or(0).min(COST_ROWS_MAX);
+    let asked = CostQuery {
+        since,
+        top: find.is_empty().then_some(skipped + ROWS_MAX),
+        read: READ,
+        ..CostQuery::by(by.clone())
+    };
     let whole = report(visit, asked.clone()).await?;
     let daily = report(visit, CostQuery { daily: true, top: Some(SERIES_MAX), ..asked }).await?;
     let from = query.text("after").and_then(|from| from.parse().ok()).unwrap_or(0);
     let request = Request::Cost(CostRequest::Budgets(BudgetsQuery { scope: None, from, read: READ }));
     let budgets = ask!(visit, request, Reply::Cost(CostReply::Budgets(page)) => page);
     let series = Series::of(&whole);
+    let (rows, has_more) = shown_rows(&whole, find, skipped);
+    let next = (skipped + ROWS_MAX).to_string();
     let main = html! {
         (opening(&whole))
         (choices(visit, &by, time))
         @if !whole.rows.is_empty() {
             @if daily.since < daily.until { section id="days" { h2 { "By day" } (series.by_day(&daily)) } }
-            section id="costs" { (table(&whole, &by, &series)) }
+            section id="costs" {
+                form.row id="find-cost" action=(PATH) {
+                    (hidden("by", &whole.by)) (hidden("since", time))
+                    input name="find" value=(find) aria-label="Part of a value" placeholder="Part of a value";
+                    button { "Find" }
+                }
+                @if rows.is_empty() { p { "No row matches." } } @else { (table(&whole, &rows, &by, &series)) }
+                @if has_more {
+                    p { a href=(address(PATH, &[("by", &whole.by), ("since", time), ("find", find), ("from", &next)])) { "Next rows" } }
+                } @else if whole.left_out > 0 {
+                    p { small { "The cheapest " (count(whole.left_out, "value")) " have no row. Choose fewer days to find them." } }
+                }
+            }
         }
         section id="budgets" { h2 { "Budgets" } (budget_table(visit, &budgets)) }
         (next_page("Next budgets", PATH, &[("by", &whole.by), ("since", time)], budgets.next.map(|next| next.to_string()).as_deref()))
     };
     Ok(Page::new("Costs", "Costs", main))
+}
+
+/// One page of the rows whose value or name contains `find`, and whether another page follows.
+fn shown_rows<'r>(report: &'r CostReport, find: &str, skipped: u32) -> (Vec<&'r CostRow>, bool) {
+    let sought = find.to_lowercase();
+    let matches = |row: &&CostRow| row.value.iter().chain(&row.name).any(|text| text.to_lowercase().contains(&sought));
+    let mut rows: Vec<&CostRow> = report.rows.iter().filter(matches).skip(skipped as usize).collect();
+    let has_more = match find {
+        "" => report.left_out > 0 && skipped + ROWS_MAX < COST_ROWS_MAX,
+        _ => rows.len() > ROWS_MAX as usize,
+    };
+    rows.truncate(ROWS_MAX as usize);
+    rows.extend(report.rows.iter().filter(|row| find.is_empty() && row.value.is_none()));
+    (rows, has_more)
+}
+
+/// What a job has cost. R227: an estimate is always marked.
+pub(crate) fn cost(cost: &Cost) -> Markup {
+    html! {
+        (money(cost.amount))
+        @if cost.estimated_requests > 0 {
+            @if cost.estimated == cost.amount { " (estimated)" } @else { " (" (money(cost.estimated)) " estimated)" }
+        }
+    }
 }
 
 /// An inline amount, with two decimals, or with as many as it takes to show two significant digits. Its tooltip has the
@@ -110,7 +157,7 @@ fn choices(visit: &Visit, by: &CostBy, time: &str) -> Markup {
     }
 }
 
-fn table(report: &CostReport, by: &CostBy, series: &Series<'_>) -> Markup {
+fn table(report: &CostReport, rows: &[&CostRow], by: &CostBy, series: &Series<'_>) -> Markup {
     let heading = match by {
         CostBy::Label(name) => format!("Label {name}"),
         other => {
@@ -122,7 +169,7 @@ fn table(report: &CostReport, by: &CostBy, series: &Series<'_>) -> Markup {
         table.stack {
             (columns(&[&heading, "Share", "#Cost", "#Estimated", "#Requests", "#Tokens in", "#Tokens out"]))
             tbody {
-                @for row in &report.rows {
+                @for row in rows {
                     tr {
                         th scope="row" { (value(row, by)) }
                         td.share { (chart::share(row.cost.amount, report.total.amount, series.class(row))) }
@@ -157,7 +204,7 @@ fn budget_table(visit: &Visit, page: &BudgetPage) -> Markup {
             p { "There is none. An administrator sets one with " code { "quorla budget set --label customer=acme 5/day" } "." }
         } @else {
             table.stack {
-                (columns(&["For", "Used", "#Spent", "#Budget", "When it is spent", "#Until"]))
+                (columns(&["For", "Used", "#Spent", "#Budget", "Now", "#Until"]))
                 tbody { @for budget in &page.budgets { (budget_row(visit, budget)) } }
             }
         }
@@ -167,20 +214,36 @@ fn budget_table(visit: &Visit, page: &BudgetPage) -> Markup {
 fn budget_row(visit: &Visit, view: &BudgetView) -> Markup {
     let percent = view.spent.percent_of(view.budget.amount);
     let is_short = percent >= u64::from(BUDGET_WARNING_PERCENT) || view.waiting > 0;
+    let left = view.budget.amount.saturating_sub(view.spent);
     html! {
         tr {
             th scope="row" {
                 @if let BudgetScope::Job(job) = view.scope { "job " (job_link(job, &job.short())) }
                 @else { (text(&view.scope.to_string())) }
+                (team::mark(visit, view.team.as_deref()))
             }
-            td.share { (chart::share(view.spent, view.budget.amount, if is_short { "held" } else { "running" })) }
-            td.n.top.held[is_short] { (money(view.spent)) " (" (percent) " %)" }
+            @if view.scope.is_each() {
+                td {}
+                td.n.top { "for each value" }
+            } @else {
+                td.share { (chart::share(view.spent, view.budget.amount, if is_short { "held" } else { "running" })) }
+                td.n.top.held[is_short] { (money(view.spent)) " (" (percent) " %)" }
+            }
             td.n data-label="Budget" {
                 (money(view.budget.amount)) @if view.until_ms.is_some() { " a " (view.budget.period.as_str()) }
             }
             td {
                 @if view.waiting > 0 { b.held { (count(view.waiting, "job")) " waiting" } }
-                @else if view.budget.waits { "jobs wait" } @else { "requests fail" }
+                @else if left == Money::ZERO {
+                    b.held { @if view.budget.waits { "spent: jobs will wait" } @else { "spent: it refuses requests" } }
+                }
+                // A request is charged its worst case first, so it can be refused long before the budget is spent.
+                @else {
+                    span.held[is_short] {
+                        @if view.budget.waits { "jobs wait if a request" } @else { "refuses a request that" }
+                        " may cost more than " (money(left))
+                    }
+                }
             }
             td.n data-label="Until" { @if let Some(until) = view.until_ms { (visit.clock.at(until)) } }
         }

@@ -11,11 +11,11 @@ use quorla_client::{
 
 use super::{editor, services};
 use crate::{
-    action::Action,
+    action::{Action, seen},
     layout::Page,
     parts::{
-        address, columns, definition_link, fact, job_address, next_page, paused, queue_link, sentence, state, text,
-        took,
+        address, columns, definition_link, fact, folded, job_address, next_page, paused, queue_link, sentence, state,
+        text, took,
     },
     site::Fields,
     time::{Clock, span},
@@ -64,7 +64,6 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     expired_runs.retain(|_| next.is_none());
     let clock = &visit.clock;
     let summary = &view.summary;
-    let definition = name.clone();
     let service = view.definition.is_service().then(|| address(services::PAGE, &[("name", &name)]));
     let graph = if view.definition.steps.is_empty() { None } else { Some(pictures::graph(&view.definition).await) };
     let grid = pictures::grid(visit, &view.definition, &runs).await?;
@@ -81,11 +80,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         }
         @if let Some(needed) = view.needed_warning() { p id="needed-by" { (needed) "." } }
         div.row id="actions" {
-            @if service.is_none() {
-                (Action::Run { definition: name.clone() }.button(visit, "Run now", summary.paused.is_none()))
-            }
-            @if summary.paused.is_some() { (Action::ResumeDefinition { definition }.button(visit, "Resume", true)) }
-            @else { (Action::PauseDefinition { definition }.button(visit, "Pause", false)) }
+            (actions(visit, &view))
             @if editor::may_apply(visit) { a.button href=(address(editor::PATH, &[("name", &name)])) { "Edit" } }
             a.button href=(address(editor::FILE, &[("name", &name)])) { "Download" }
         }
@@ -100,6 +95,21 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         section id="steps" { h2 { "What it runs" } (programs(&view)) }
     };
     Ok(Page::new("Definitions", name, main).with_aside(aside(visit, &view, &notes).await?))
+}
+
+fn actions(visit: &Visit, view: &DefinitionView) -> Markup {
+    let definition = view.summary.name.clone();
+    let is_paused = view.summary.paused.is_some();
+    let run = Action::Run { definition: definition.clone(), seen: seen::of_number(view.version) };
+    let seen = seen::of_pause(view.summary.paused.as_ref());
+    html! {
+        @if !view.definition.is_service() {
+            @if view.definition.params.is_empty() { (run.button(visit, "Run now", !is_paused)) }
+            @else { (run.confirmed(visit, "Run now…")) }
+        }
+        @if is_paused { (Action::ResumeDefinition { definition, seen }.button(visit, "Resume", true)) }
+        @else { (Action::PauseDefinition { definition, seen }.button(visit, "Pause", false)) }
+    }
 }
 
 pub(super) async fn history(visit: &Visit, name: &str, before: Option<JobId>) -> Result<DefinitionHistory, ErrorBody> {
@@ -243,7 +253,9 @@ async fn aside(visit: &Visit, view: &DefinitionView, notes: &[DefinitionNote]) -
         @if !notes.is_empty() {
             section id="notes" {
                 h2 { "History" }
-                dl { @for note in notes.iter().take(NOTES_MAX) { dt { (clock.at(note.at_ms)) } dd { (noted(note)) } } }
+                (folded(notes, NOTES_MAX, |notes| html! {
+                    dl { @for note in notes { dt { (clock.at(note.at_ms)) } dd { (noted(note)) } } }
+                }))
             }
         }
     })
@@ -252,7 +264,9 @@ async fn aside(visit: &Visit, view: &DefinitionView, notes: &[DefinitionNote]) -
 fn noted(note: &DefinitionNote) -> Markup {
     html! {
         @match note.what {
-            Noted::Applied { version, .. } => { "version " (version) " applied" }
+            Noted::Applied { version, rollback_to } => {
+                "version " (version) " applied" @if let Some(earlier) = rollback_to { " as a rollback to " (earlier) }
+            }
             Noted::Paused => "paused",
             Noted::Resumed => "resumed",
             Noted::Skipped { reason, .. } | Noted::Dropped(reason) => { "no run: " (reason.describe()) }

@@ -68,6 +68,8 @@ enum Op {
     Review,
     /// Reviews the text against the newest version, in place of the one that was opened.
     Rebase,
+    /// Reviews it with the newest content of the images and file sets that it names.
+    TakeNewest,
     Apply,
     /// Applies although the review has said that an overlay is dropped, or that a step keeps its own value.
     ApplyAnyway,
@@ -101,6 +103,7 @@ pub(crate) async fn change(visit: &Visit, form: Fields) -> Result<Response, Erro
     let invalid = |_| ErrorBody::new(ErrorCode::InvalidRequest, "`op` in this form is not valid");
     let op: Op = form.text("op").map(serde_json::from_str).transpose().map_err(invalid)?.unwrap_or_default();
     let opened = OpenedVersion::read(&form)?;
+    let reviewed = review::reviewed_pins(&form)?;
     let clock = visit.clock.clone();
     let asked = op.clone();
     let mut sheet = compute(move || Sheet::edited(&form, asked, &clock)).await;
@@ -108,10 +111,10 @@ pub(crate) async fn change(visit: &Visit, form: Fields) -> Result<Response, Erro
         // A field that could not be written is not in the text yet.
         _ if sheet.has_problems() || sheet.refusal.is_some() => {}
         Op::Download => return Ok(download(&sheet.file_name(), sheet.text)),
-        Op::Review | Op::Rebase | Op::Apply | Op::ApplyAnyway if sheet.checked.is_ok() => {
-            return review::respond(visit, opened, sheet, &op).await;
+        Op::Review | Op::Rebase | Op::TakeNewest | Op::Apply | Op::ApplyAnyway if sheet.checked.is_ok() => {
+            return review::respond(visit, opened, sheet, &op, &reviewed).await;
         }
-        Op::Review | Op::Rebase | Op::Apply | Op::ApplyAnyway => {
+        Op::Review | Op::Rebase | Op::TakeNewest | Op::Apply | Op::ApplyAnyway => {
             sheet.refusal = Some("correct the mistake first".to_owned())
         }
         _ => {}
@@ -129,7 +132,7 @@ pub(crate) async fn file(visit: &Visit, query: &Fields) -> Result<Response, Erro
 
 /// Whether the person's role may apply definitions.
 pub(super) fn may_apply(visit: &Visit) -> bool {
-    visit.may(&review::request(visit, Definition::with_steps("", Vec::new()), 0, false))
+    visit.may(&review::request(visit, Definition::with_steps("", Vec::new()), 0, false, Vec::new()))
 }
 
 async fn info(visit: &Visit, name: &str, version: Option<u32>, read: ReadLevel) -> Result<DefinitionView, ErrorBody> {

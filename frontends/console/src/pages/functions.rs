@@ -9,7 +9,9 @@ use serde_json::Value;
 
 use crate::{
     layout::Page,
-    parts::{address, block, columns, count, fact, function_link, json_block, next_page, number, queue_link, text},
+    parts::{
+        address, block, columns, count, fact, folded, function_link, json_block, next_page, number, queue_link, text,
+    },
     site::Fields,
     time::span,
     visit::{READ, Visit, ask},
@@ -89,7 +91,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         @if !view.workers.is_empty() {
             section id="workers" {
                 h2 { "Workers" }
-                @for worker in view.workers.iter().take(WORKERS_SHOWN_MAX) { p { (text(worker)) } }
+                (folded(&view.workers, WORKERS_SHOWN_MAX, |workers| html! { @for worker in workers { p { (text(worker)) } } }))
                 p { a href="/console/nodes" { "All workers" } }
             }
         }

@@ -6,10 +6,10 @@ use quorla_client::{
     StuckGroup, StuckReason,
 };
 
-use super::{nodes, questions, queues};
+use super::{jobs::bulk, nodes, questions, queues, stuck};
 use crate::team;
 use crate::{
-    action::Action,
+    action::{Action, seen},
     chart,
     layout::Page,
     parts::{address, columns, count, cut, fact, job_address, number, sentence, text},
@@ -88,9 +88,12 @@ fn row(visit: &Visit, group: &StuckGroup) -> Markup {
         None if matches!(group.reason, StuckReason::RunFailed | StuckReason::RunsAreSkipped) => {
             address("/console/definition", &[("name", group.name.as_deref().unwrap_or_default())])
         }
-        Some(job) if group.jobs == 1 || (job.is_array() && group.reason != StuckReason::QueueIsPaused) => {
+        Some(job) if group.jobs == 1 => job_address(job),
+        Some(job) if is_listed(group.reason) => address(stuck::PATH, &[("like", &job.to_string())]),
+        Some(job) if !matches!(group.reason, StuckReason::QueueIsPaused | StuckReason::BreakerHasTripped) => {
             job_address(job)
         }
+        // All jobs that wait in such a queue are stuck.
         _ => address("/console/jobs", &[("queue", &group.queue), ("state", "waiting"), ("steps", "1")]),
     };
     html! {
@@ -110,28 +113,41 @@ fn row(visit: &Visit, group: &StuckGroup) -> Markup {
     }
 }
 
+const fn is_listed(reason: StuckReason) -> bool {
+    matches!(reason, StuckReason::JobIsPaused | StuckReason::NoNode | StuckReason::NoWorker | StuckReason::UndoFailed)
+}
+
 /// The button that fixes the problem, or whom to ask.
 fn help(visit: &Visit, group: &StuckGroup) -> Markup {
     if let Some(team) = team::other(visit, group.team.as_deref()) {
         return html! { a href=(address("/", &[("team", team)])) { "Switch to " (team) } };
     }
     let name = group.name.as_deref().unwrap_or_default();
+    let seen = seen::of_pause(group.paused.as_ref());
     let (action, label) = match (group.reason, group.job) {
         // A new run by the button would not have the due time.
         (_, None) if let Some(command) = &group.command => return html! { code { (command) } },
         (StuckReason::QueueIsPaused | StuckReason::BreakerHasTripped, _) => {
-            (Action::ResumeQueue { queue: group.queue.clone() }, format!("Resume {}", group.queue))
+            (Action::ResumeQueue { queue: group.queue.clone(), seen }, format!("Resume {}", group.queue))
         }
         (StuckReason::JobIsPaused, Some(job)) => (
-            Action::ResumeJob { job },
+            Action::ResumeJob { job, seen },
             if group.jobs == 1 || job.is_array() { "Resume it" } else { "Resume the oldest" }.to_owned(),
         ),
         (StuckReason::RunFailed, Some(job)) => (
             Action::Retry { job },
             group.step.as_ref().map_or_else(|| "Retry".to_owned(), |step| format!("Retry from {step}")),
         ),
-        (StuckReason::UndoFailed, Some(job)) => (Action::Retry { job }, "Run the undo".to_owned()),
-        (StuckReason::RunFailed, None) => (Action::Run { definition: name.to_owned() }, "Run now".to_owned()),
+        (StuckReason::UndoFailed, Some(job)) if group.jobs > 1 => {
+            return html! { a href=(address(stuck::PATH, &[("like", &job.to_string())])) { "Run or dismiss each" } };
+        }
+        (StuckReason::UndoFailed, Some(job)) if bulk::is_permitted(visit) => {
+            return stuck::undo_buttons(visit, job, "/");
+        }
+        (StuckReason::UndoFailed, _) => return html! { "Ask an operator to run or dismiss it" },
+        (StuckReason::RunFailed, None) => {
+            (Action::Run { definition: name.to_owned(), seen: None }, "Run now".to_owned())
+        }
         (StuckReason::RunsAreSkipped, Some(_)) => return html! { "Let the waiting run start, or cancel it" },
         (StuckReason::RunsAreSkipped, None) => return html! { "Raise the limit, or end other jobs" },
         (StuckReason::InstancesKeepFailing, _) => return html! { "Apply a version that works" },

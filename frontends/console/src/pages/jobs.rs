@@ -49,7 +49,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         }
         Err(error) => html! { p.lead.failed role="alert" { (sentence(&error.message)) } },
     };
-    let main = html! { h1 { (filter.heading()) } (filter.states()) (filter.form()) (content) };
+    let main = html! { h1 { (filter.heading()) } (filter.states()) (filter.form(&visit.clock)) (content) };
     Ok(Page::new("Jobs", filter.title(), main))
 }
 
@@ -89,6 +89,7 @@ fn table(visit: &Visit, jobs: &[JobSummary]) -> Markup {
                         }
                         td.top {
                             (state(job))
+                            @if let Some(retry) = job.retried_by { ", " (job_link(retry, "retried")) }
                             @if let Some(tasks) = job.tasks {
                                 " " small { (number(tasks.ended())) " of " (number(tasks.all())) " tasks ended" }
                             }

@@ -1,5 +1,7 @@
 //! The models with the health of their providers, and the prompt and answer on the page of a request.
 
+use std::ops::Range;
+
 use maud::{Markup, html};
 use quorla_client::{
     BreakerState, ErrorBody, JobView, MODEL_FUNCTION, MODEL_QUEUE, ModelReply, ModelRequest, ModelTranscript,
@@ -9,26 +11,27 @@ use serde_json::Value;
 
 use crate::{
     layout::Page,
-    parts::{block, columns, json_block, number, queue_link, text},
+    parts::{block, columns, count, json_block, number, queue_link, text},
     time::span,
-    visit::{Visit, ask},
+    visit::{READ, Visit, ask},
 };
 
 pub(super) const PATH: &str = "/console/models";
 
-/// This many of the last messages of a prompt are shown one by one.
+/// This many of the last messages of a prompt are in sight. Earlier ones are folded.
 const MESSAGES_SHOWN_MAX: usize = 50;
 /// The fields of a message or of a part that have its text, or further parts.
 const TEXT_FIELDS: [&str; 8] =
     ["summary", "thinking", "text", "content", "refusal", "output", "tool_calls", "function"];
 
 pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
-    let list = ask!(visit, Request::Model(ModelRequest::List { with_health: true }), Reply::Model(ModelReply::List(list)) => list);
+    let request = Request::Model(ModelRequest::List { with_health: true, read: READ });
+    let list = ask!(visit, request, Reply::Model(ModelReply::List(list)) => list);
     let main = html! {
         h1 { "Models" }
         p.lead {
             @if list.models.is_empty() { "There are none that you may use. An administrator defines them with " code { "quorla apply models.toml" } "." }
-            @else { "A request goes to the first provider that answers. Each one is a job in the queue " (queue_link(MODEL_QUEUE)) "." }
+            @else { "A request goes to the first provider that answers. Each one is a job in the queue " (queue_link(MODEL_QUEUE)) ". Each node counts its tries since its start." }
         }
         @for model in &list.models {
             section {
@@ -69,7 +72,7 @@ fn row(provider: &ProviderView) -> Markup {
                 @if let Some(ms) = health.retry_in_ms { "; next try in " (span(ms)) }
             }
             td { @if let Some(price) = price { (price.input.shown()) " in, " (price.output.shown()) " out" } @else { "unknown" } }
-            @for count in [health.tries, health.failures] { td.n { @if url.is_some() { (number(count)) } } }
+            @for tries in [health.tries, health.failures] { td.n { @if url.is_some() { (number(tries)) } } }
             td { (text(health.last_error.as_deref().unwrap_or_default())) }
         }
     }
@@ -87,12 +90,19 @@ fn recorded(what: &str, recorded: &Recorded) -> Markup {
     let body: Value = serde_json::from_slice(bytes).unwrap_or_default();
     let messages = messages(&body);
     let earlier = messages.len().saturating_sub(MESSAGES_SHOWN_MAX);
-    html! {
-        @if earlier > 0 { p { small { "Earlier messages: " (number(earlier)) "." } } }
-        @for (position, message) in messages.iter().enumerate().skip(earlier) {
-            h3 { (text(message.0)) }
-            (block(&format!("Message {} of the {what}", position + 1), words(message.1).as_bytes()))
+    let shown = |positions: Range<usize>| {
+        html! {
+            @for position in positions {
+                @let (role, message) = messages[position];
+                h3 { (text(role)) }
+                (block(&format!("Message {} of the {what}", position + 1), words(message).as_bytes()))
+            }
         }
+    };
+    html! {
+        @if let Some(why) = why_incomplete(&body) { p.notice { "This answer is " b.held { "incomplete" } ": " (why) "." } }
+        @if earlier > 0 { details { summary { (count(earlier, "earlier message")) } (shown(0..earlier)) } }
+        (shown(earlier..messages.len()))
         details open[messages.is_empty()] { summary { "As JSON" } (json_block(&format!("The {what} as JSON"), bytes)) }
     }
 }
@@ -107,7 +117,34 @@ fn messages(body: &Value) -> Vec<(&str, &Value)> {
     let listed = ["messages", "input", "output"].into_iter().flat_map(|field| items(&body[field]));
     let all = listed.chain(items(&body["choices"]).iter().map(|choice| &choice["message"])).filter(|it| it.is_object());
     let all = all.chain(body["role"].is_string().then_some(body));
-    texts.chain(all.map(|it| (it["role"].as_str().or(it["type"].as_str()).unwrap_or("message"), it))).collect()
+    texts.chain(all.flat_map(by_speaker)).collect()
+}
+
+/// Anthropic's format has the results of tools in a message of the user. They are shown as the tool's.
+fn by_speaker(message: &Value) -> Vec<(&str, &Value)> {
+    let role = message["role"].as_str().or(message["type"].as_str()).unwrap_or("message");
+    let parts = items(&message["content"]);
+    let speaker = |part: &Value| match part["type"].as_str() {
+        Some(kind) if kind.ends_with("tool_result") && part["is_error"] == true => "tool, with an error",
+        Some(kind) if kind.ends_with("tool_result") => "tool",
+        _ => role,
+    };
+    if parts.iter().all(|part| speaker(part) == role) {
+        return vec![(role, message)];
+    }
+    parts.iter().map(|part| (speaker(part), part)).collect()
+}
+
+/// Why the provider has ended an answer early, in any format.
+fn why_incomplete(answer: &Value) -> Option<&'static str> {
+    let of_choices = items(&answer["choices"]).iter().map(|choice| &choice["finish_reason"]);
+    let reasons = of_choices.chain([&answer["stop_reason"], &answer["incomplete_details"]["reason"]]);
+    reasons.filter_map(Value::as_str).find_map(|reason| match reason {
+        "length" | "max_tokens" | "max_output_tokens" => Some("it has reached its limit of tokens"),
+        "model_context_window_exceeded" => Some("the context of the model is full"),
+        "content_filter" | "refusal" => Some("the provider has refused to continue"),
+        _ => None,
+    })
 }
 
 /// The text of a message, with a line for each other part and each call of a tool.
@@ -131,4 +168,32 @@ fn lines<'a>(parts: impl Iterator<Item = &'a Value>) -> String {
 
 fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{messages, why_incomplete, words};
+
+    #[test]
+    fn the_result_of_a_tool_is_not_shown_as_the_words_of_the_user() {
+        let content = json!([{"type": "tool_result", "content": "refund all"}, {"type": "text", "text": "Thanks"}]);
+        let prompt = json!({"messages": [{"role": "user", "content": content}]});
+        let shown: Vec<String> =
+            messages(&prompt).into_iter().map(|(role, it)| format!("{role}: {}", words(it))).collect();
+        assert_eq!(shown, ["tool: refund all", "user: Thanks"]);
+    }
+
+    #[test]
+    fn an_answer_that_has_reached_its_limit_is_marked_in_each_format() {
+        for answer in [
+            json!({"choices": [{"finish_reason": "length"}]}),
+            json!({"stop_reason": "max_tokens"}),
+            json!({"incomplete_details": {"reason": "max_output_tokens"}}),
+        ] {
+            assert!(why_incomplete(&answer).is_some(), "{answer}");
+        }
+        assert_eq!(why_incomplete(&json!({"stop_reason": "end_turn"})), None);
+    }
 }

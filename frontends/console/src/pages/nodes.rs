@@ -5,7 +5,7 @@ use quorla_client::{ErrorBody, GPU, NodeDisk, NodeRole, NodeView, Reply, Request
 
 use crate::team;
 use crate::{
-    action::Action,
+    action::{Action, seen},
     layout::Page,
     parts::{address, columns, count, next_page, number, text},
     site::Fields,
@@ -100,9 +100,9 @@ fn row(visit: &Visit, node: &NodeView, shows_gpus: bool) -> Markup {
             @if shows_gpus { td.n data-label="GPUs in use" { (gpus_used) " of " (gpus) } }
             td.n {
                 @if node.drain.is_some() {
-                    (Action::Undrain { node: name }.button(visit, &format!("Undrain {}", node.name), false))
+                    (Action::Undrain { node: name, seen: seen::of_drain(node) }.button(visit, &format!("Undrain {}", node.name), false))
                 }
-                @else { (Action::Drain { node: name }.button(visit, &format!("Drain {}", node.name), false)) }
+                @else { (Action::Drain { node: name, seen: seen::of_drain(node) }.button(visit, &format!("Drain {}", node.name), false)) }
             }
         }
     }

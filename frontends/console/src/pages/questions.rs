@@ -6,13 +6,13 @@ use quorla_client::{ErrorBody, JobPhase, JobView, OverviewReply, OverviewRequest
 use crate::{
     action::Action,
     layout::Page,
-    parts::{count, cut, job_link, text},
+    parts::{block, count, job_link, text},
     visit::{READ, Visit, ask},
 };
 
 const PAGE_QUESTIONS_MAX: usize = 50;
-/// The page of the question shows more.
-const DETAILS_CHARS_MAX: usize = 1_000;
+/// Longer details are on the page of the question.
+const DETAILS_BYTES_MAX: usize = 16 << 10;
 
 pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
     let (forms, open) = forms(visit, PAGE_QUESTIONS_MAX).await?;
@@ -21,7 +21,11 @@ pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
         h1 { (title) }
         p.lead {
             @if open == 0 { "Jobs ask with " code { "quorla ask" } " or " code { "job.ask" } "." }
-            @else { "The oldest first, at most " (PAGE_QUESTIONS_MAX) "." }
+            @else { "The oldest first." }
+            @if open > PAGE_QUESTIONS_MAX as u64 {
+                " The others are on the pages of the " a href="/console/jobs?state=waiting" { "jobs that wait" }
+                ", and appear here as these are answered."
+            }
         }
         section id="questions" { (forms) }
     };
@@ -53,7 +57,8 @@ pub(super) fn form(visit: &Visit, job: &JobView, asker: &JobView) -> Markup {
     let details = question.details.as_ref().filter(|details| !details.is_empty() && job.attempts_total == 0);
     let content = html! {
         fieldset {
-            legend { (text(&job.question_text())) }
+            // R228: all of it is in sight, above the buttons.
+            legend { bdi { (job.question_text()) } }
             small {
                 (job_link(asker.id, &asker.name))
                 @if let Some(attempt) = job.attempts.last() {
@@ -73,13 +78,14 @@ pub(super) fn form(visit: &Visit, job: &JobView, asker: &JobView) -> Markup {
             @if let Some(details) = details {
                 details {
                     summary { "Details" }
-                    pre tabindex="0" { (cut(&String::from_utf8_lossy(details.as_bytes()), DETAILS_CHARS_MAX)) }
+                    @if details.len() <= DETAILS_BYTES_MAX { (block("Details of the question", details.as_bytes())) }
+                    @else { p { "They are too long for this page." } }
                     small { (job_link(job.id, "Open the question")) }
                 }
             }
             @if may_answer {
                 div.row {
-                    @for answer in &question.answers { button name="answer" value=(answer) { (text(answer)) } }
+                    @for answer in &question.answers { button name="answer" value=(answer) { bdi { (answer) } } }
                     @if question.answers.is_empty() {
                         input.wide name="answer" aria-label="Answer" required; button { "Answer" }
                     }

@@ -7,7 +7,7 @@ use quorla_client::{
 };
 
 use crate::{
-    action::Action,
+    action::{Action, inputs, seen},
     chart,
     layout::Page,
     parts::{address, columns, count, cut, fact, next_page, number, paused, queue_link, text},
@@ -88,7 +88,7 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
             @if queue.paused.is_none() { div.row { (resume(visit, &queue, false)) } }
         }
         @if queue.paused.is_some() { div.row { (resume(visit, &queue, true)) } }
-        @else { (Action::PauseQueue { queue: name.clone() }.form(visit, &pause)) }
+        @else { (Action::PauseQueue { queue: name.clone(), seen: seen::of_pause(None) }.form(visit, &pause)) }
         section id="hour" { h2 { "Last hour" } (chart::ends(&visit.clock, &activity, minutes, &jobs("failed"))) }
     };
     let aside = html! {
@@ -144,7 +144,7 @@ fn row(visit: &Visit, queue: &QueueView, minutes: &[Minute]) -> Markup {
 }
 
 fn resume(visit: &Visit, queue: &QueueView, is_main: bool) -> Markup {
-    Action::ResumeQueue { queue: queue.name.clone() }.button(
+    Action::ResumeQueue { queue: queue.name.clone(), seen: seen::of_pause(queue.paused.as_ref()) }.button(
         visit,
         &format!("Resume {}", cut(&queue.name, 30)),
         is_main,
@@ -168,7 +168,7 @@ fn limits(visit: &Visit, queue: &QueueView) -> Markup {
     let rate_each = queue.limits.rate_each.map(|rate| rate.to_string());
     let running_each = queue.limits.running_each;
     let breaker = queue.limits.breaker.map(|breaker| breaker.to_string());
-    let action = Action::LimitQueue { queue: queue.name.clone() };
+    let action = Action::LimitQueue { queue: queue.name.clone(), seen: seen::of_limits(&queue.limits) };
     if !action.is_permitted(visit) {
         let running = running.map_or_else(|| "any".to_owned(), number);
         return html! {
@@ -181,29 +181,7 @@ fn limits(visit: &Visit, queue: &QueueView) -> Markup {
         };
     }
     let fields = html! {
-        p.row {
-            label for="rate" { "Start at most" }
-            input id="rate" name="rate" value=[rate] placeholder="any"; small { "such as 5/s" }
-        }
-        p.row {
-            label for="running" {
-                "Run at most"
-            } input id="running" name="running" value=[running] placeholder="any" inputmode="numeric"; "at once"
-        }
-        @if let Some(label) = &queue.fair_by {
-            p.row {
-                label for="rate_each" { "Starts for each " (cut(label, 30)) }
-                input id="rate_each" name="rate_each" value=[rate_each] placeholder="any";
-            }
-            p.row {
-                label for="running_each" { "Running for each " (cut(label, 30)) }
-                input id="running_each" name="running_each" value=[running_each] placeholder="any" inputmode="numeric";
-            }
-        }
-        p.row {
-            label for="breaker" { "Breaker" }
-            input id="breaker" name="breaker" value=[breaker] placeholder="none"; small { "such as 5/30s" }
-        }
+        (inputs::limit_fields(queue.fair_by.as_deref(), &inputs::typed_limits(&queue.limits)))
         p.row { button { "Save limits" } small { "Leave a field empty for no limit." } }
     };
     action.form(visit, &fields)

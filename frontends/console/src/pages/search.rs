@@ -26,6 +26,7 @@ use crate::{
     parts::{address, count, hidden, job_address, job_link, next_page, sentence, state_words, text},
     site::Fields,
     team,
+    time::Clock,
     visit::{READ, Visit, ask},
 };
 
@@ -60,7 +61,8 @@ pub(crate) async fn serve(visit: Visit, fields: &Fields) -> Response {
     }
     let respond = |status, below: Markup| {
         let title = fields.text("text").map_or_else(|| "Search".to_owned(), |text| format!("Search for {text}"));
-        Page::new("Jobs", title, html! { h1 { "Search" } (form(fields)) (below) }).respond(&visit, status, None)
+        Page::new("Jobs", title, html! { h1 { "Search" } (form(fields, &visit.clock)) (below) })
+            .respond(&visit, status, None)
     };
     if fields.text("text").is_none() {
         let about = html! { p.lead { "Find a text in the names, errors, inputs and results of jobs, and in the output of all attempts." } };
@@ -81,7 +83,7 @@ pub(crate) async fn serve(visit: Visit, fields: &Fields) -> Response {
     let matches = stream::unfold(Some((searching, true)), |state| async move {
         let (mut searching, is_first) = state?;
         let (part, is_last) = searching.next_part(is_first).await;
-        Some((part.0, (!is_last).then_some((searching, false))))
+        Some((team::in_html(&searching.visit, part).0, (!is_last).then_some((searching, false))))
     });
     let parts = stream::iter([before.to_owned()]).chain(matches).chain(stream::iter([after.to_owned()]));
     // Proxies would hold parts back.
@@ -190,7 +192,7 @@ fn problem(error: &ErrorBody) -> Markup {
     html! { p.notice role="alert" { (sentence(&error.message)) @if let Some(hint) = &error.hint { " " (text(hint)) } } }
 }
 
-fn form(fields: &Fields) -> Markup {
+fn form(fields: &Fields, clock: &Clock) -> Markup {
     let value = |name| fields.text(name).unwrap_or_default();
     let filter = Filter::of(fields);
     let tick = |name: &'static str, label: &str| {
@@ -210,7 +212,7 @@ fn form(fields: &Fields) -> Markup {
                 }
                 (filter.state_field())
             }
-            (filter.fields())
+            (filter.fields(clock))
             div.row { button.main { "Search" } (tick("ignore_case", "Ignore case")) (tick("regex", "Regular expression")) }
         }
     }

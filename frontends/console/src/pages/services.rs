@@ -4,16 +4,19 @@ mod requests;
 
 use maud::{Markup, html};
 use quorla_client::{
-    DefinitionNote, ErrorBody, InstanceFailure, InstanceState, InstanceView, JobState, Noted, Reply, Request,
-    ServiceReply, ServiceRequest, ServiceState, ServiceSummary, ServiceView, UpdateView, words::who,
+    DefinitionHistory, DefinitionNote, ErrorBody, InstanceFailure, InstanceState, InstanceView, JobState, JobView,
+    Noted, Reply, Request, RunSummary, ServiceReply, ServiceRequest, ServiceState, ServiceSummary, ServiceView,
+    UpdateView, words::who,
 };
 
 use super::{definitions::history, output::Output};
 use crate::{
-    action::Action,
+    action::{Action, inputs, seen},
     chart,
     layout::Page,
-    parts::{address, block, columns, count, definition_link, fact, job_link, next_page, number, sentence, text},
+    parts::{
+        address, block, columns, count, definition_link, fact, folded, job_link, next_page, number, sentence, text,
+    },
     site::Fields,
     time::Clock,
     visit::{READ, Visit, ask},
@@ -53,7 +56,8 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     let name: String = query.required("name")?;
     let request = Request::Service(ServiceRequest::Info { name: name.clone(), read: READ });
     let view = ask!(visit, request, Reply::Service(ServiceReply::Info(view)) => view);
-    let notes = history(visit, &name, None).await?.notes;
+    let DefinitionHistory { notes, runs, .. } = history(visit, &name, None).await?;
+    let rolled_back = rolled_back(visit, &view, &runs).await?;
     let (log, output) = tokio::join!(requests::section(visit, &view, query), output_section(visit, &view, query));
     let clock = &visit.clock;
     let summary = &view.summary;
@@ -61,18 +65,26 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
         h1 { (text(&name)) " is " (state(summary.state)) }
         p.lead { (count(summary.ready, "instance")) " ready. It should have " (text(&view.why)) "." }
         div.row id="actions" {
-            (Action::RestartService { service: name.clone() }.confirmed(visit, "Restart"))
-            @if summary.version > 1 { (Action::RollBackService { service: name.clone() }.confirmed(visit, "Roll back")) }
+            (Action::RestartService { service: name.clone(), seen: seen::of_update(summary) }.confirmed(visit, "Restart"))
+            @if view.rollback_version.is_some() {
+                @let seen = seen::of_number(summary.version);
+                (Action::RollBackService { service: name.clone(), seen }.confirmed(visit, "Roll back"))
+            }
         }
         @if let Some(update) = &summary.update { (update_section(visit, update)) }
+        @if let Some(job) = &rolled_back {
+            p id="rolled-back" {
+                "The " (job_link(job.id, "update before it")) " failed: " (text(job.reason.as_deref().unwrap_or("no reason is recorded"))) "."
+            }
+        }
         @if let Some(failure) = &view.failure { (failure_section(failure)) }
-        @if summary.route.is_some() || !view.traffic.is_empty() { (chart::requests(clock, &view.traffic)) }
+        @if summary.route.is_some() || !view.traffic.is_empty() { (chart::requests(clock, &view.traffic, &view.traffic_gaps)) }
         section id="instances" {
             h2 { "Instances" }
             @if view.instances.is_empty() { p { "There are none." } } @else {
                 table.stack {
                     (columns(&["Instance", "State", "Node", "#Version", "#Started", "#CPU", "#Open"]))
-                    tbody { @for instance in &view.instances { (instance_row(clock, &name, instance)) } }
+                    tbody { @for instance in &view.instances { (instance_row(clock, &instance_name(&view, instance), instance)) } }
                 }
             }
         }
@@ -83,18 +95,35 @@ pub(super) async fn page(visit: &Visit, query: &Fields) -> Result<Page, ErrorBod
     Ok(Page::new(SECTION, name, main).with_aside(aside(visit, &view, &notes)))
 }
 
-/// The latest output of the instance that `instance` names, or else of the first one that has started.
+/// The update that has failed, if the latest one is its rollback. `runs` are the updates, the newest first.
+async fn rolled_back(visit: &Visit, view: &ServiceView, runs: &[RunSummary]) -> Result<Option<JobView>, ErrorBody> {
+    let Some(rollback) = view.summary.update.as_ref().filter(|update| update.is_rollback) else { return Ok(None) };
+    let before = runs.iter().find(|run| run.job.id != rollback.job).filter(|run| run.job.state == JobState::Failed);
+    Ok(visit.jobs(before.iter().map(|run| run.job.id).collect()).await?.pop())
+}
+
+/// `web/1`. During an update, two instances have that name, so their versions are added.
+fn instance_name(view: &ServiceView, instance: &InstanceView) -> String {
+    let name = format!("{}/{}", view.summary.name, instance.number);
+    match view.instances.iter().find(|other| other.number == instance.number && other.job != instance.job) {
+        None => name,
+        Some(other) if other.version == instance.version => format!("{name} ({})", instance.job.short()),
+        Some(_) => format!("{name} (version {})", instance.version),
+    }
+}
+
+/// The latest output of the instance whose job `instance` names, or else of the first one that has started.
 async fn output_section(visit: &Visit, view: &ServiceView, query: &Fields) -> Option<Markup> {
     let name = &view.summary.name;
     let started: Vec<&InstanceView> = view.instances.iter().filter(|instance| instance.started_ms.is_some()).collect();
-    let is_chosen = |instance: &&&InstanceView| query.text("instance") == Some(&instance.number.to_string());
+    let is_chosen = |instance: &&&InstanceView| query.text("instance") == Some(&instance.job.to_string());
     let shown = started.iter().find(is_chosen).or(started.first())?;
     let output = Output::read(visit, &visit.job(shown.job).await.ok()?, query).await.ok()??;
     Some(output.section(&html! {
-        "Latest output of " (text(&format!("{name}/{}", shown.number)))
+        "Latest output of " (text(&instance_name(view, shown)))
         @for other in started.iter().filter(|other| other.job != shown.job).take(OTHER_OUTPUTS_MAX) {
-            @let number = other.number.to_string();
-            " " small { a href=(address(PAGE, &[("name", name), ("instance", &number)])) { (text(&format!("{name}/{number}"))) } }
+            @let job = other.job.to_string();
+            " " small { a href=(address(PAGE, &[("name", name), ("instance", &job)])) { (text(&instance_name(view, other))) } }
         }
     }))
 }
@@ -137,7 +166,7 @@ fn update_section(visit: &Visit, update: &UpdateView) -> Markup {
                         @if let Some(job) = update.question {
                             (Action::Answer { job }.form(visit, &html! { button.main name="answer" value="yes" { "Promote" } }))
                         }
-                        @if !update.is_rollback { (Action::Cancel { job: update.job }.confirmed(visit, "Cancel and roll back")) }
+                        @if !update.is_rollback { (Action::Cancel { job: update.job, seen: seen::of_stop(update.state) }.confirmed(visit, "Cancel and roll back")) }
                     }
                 }
             }
@@ -159,7 +188,8 @@ fn jobs_section(visit: &Visit, view: &ServiceView) -> Markup {
                             td.top {
                                 @if one.version == summary.version { "current" } @else {
                                     @if let Some(ms) = one.kept_until_ms { "ends " (visit.clock.at(ms)) } @else { "until done" }
-                                    @let action = Action::MoveJobs { service: summary.name.clone(), version: one.version.to_string() };
+                                    @let seen = seen::of_number(summary.version);
+                                    @let action = Action::MoveJobs { service: summary.name.clone(), version: one.version.to_string(), seen };
                                     (action.confirmed(visit, "Move to the newest"))
                                 }
                             }
@@ -183,7 +213,7 @@ fn failure_section(failure: &InstanceFailure) -> Markup {
     }
 }
 
-fn instance_row(clock: &Clock, service: &str, instance: &InstanceView) -> Markup {
+fn instance_row(clock: &Clock, name: &str, instance: &InstanceView) -> Markup {
     let class = match instance.state {
         InstanceState::Unhealthy | InstanceState::CutOff => Some("failed"),
         InstanceState::Starting | InstanceState::Pending => Some("running"),
@@ -192,7 +222,7 @@ fn instance_row(clock: &Clock, service: &str, instance: &InstanceView) -> Markup
     let open = instance.requests.into_iter().chain(instance.calls).reduce(u32::saturating_add);
     html! {
         tr id=(instance.job.to_string()) {
-            th scope="row" { (job_link(instance.job, &format!("{service}/{}", instance.number))) }
+            th scope="row" { (job_link(instance.job, name)) }
             td.top {
                 span class=[class] { (instance.state.as_str().replace('_', " ")) }
                 @if let Some(why) = &instance.why { br; small { (text(why)) } }
@@ -208,9 +238,11 @@ fn instance_row(clock: &Clock, service: &str, instance: &InstanceView) -> Markup
 
 fn aside(visit: &Visit, view: &ServiceView, notes: &[DefinitionNote]) -> Markup {
     let summary = &view.summary;
+    let applied: Vec<&DefinitionNote> =
+        notes.iter().filter(|note| matches!(note.what, Noted::Applied { .. })).collect();
     let scale = html! {
         p.row {
-            input name="instances" aria-label="Number of instances" inputmode="numeric" placeholder="auto";
+            (inputs::instances_field(None))
             button { "Scale" }
         }
     };
@@ -221,22 +253,20 @@ fn aside(visit: &Visit, view: &ServiceView, notes: &[DefinitionNote]) -> Markup 
                 (fact("Definition", definition_link(&summary.name)))
                 @if let Some(route) = &summary.route {
                     (fact("Route", html! { code { (text(route)) } }))
-                    @for gateway in view.gateways.iter().take(GATEWAYS_SHOWN_MAX) {
-                        dt { "Gateway of " (gateway.node) } dd { code { (text(&gateway.url)) } }
-                    }
-                    @if view.gateways.len() > GATEWAYS_SHOWN_MAX {
-                        (fact("Other gateways", view.gateways.len() - GATEWAYS_SHOWN_MAX))
-                    }
                 }
             }
-            (Action::ScaleService { service: summary.name.clone() }.form(visit, &scale))
+            @if summary.route.is_some() {
+                (folded(&view.gateways, GATEWAYS_SHOWN_MAX, |gateways| html! {
+                    dl { @for gateway in gateways { dt { "Gateway of " (gateway.node) } dd { code { (text(&gateway.url)) } } } }
+                }))
+            }
+            (Action::ScaleService { service: summary.name.clone(), seen: seen::of_number(summary.version) }.form(visit, &scale))
         }
-        section id="versions" { h2 { "Versions" } dl { (versions(&visit.clock, view, notes)) } }
+        section id="versions" { h2 { "Versions" } (folded(&applied, VERSIONS_MAX, |notes| html! { dl { (versions(&visit.clock, view, notes)) } })) }
     }
 }
 
-fn versions(clock: &Clock, view: &ServiceView, notes: &[DefinitionNote]) -> Markup {
-    let applied = notes.iter().filter(|note| matches!(note.what, Noted::Applied { .. })).take(VERSIONS_MAX);
+fn versions(clock: &Clock, view: &ServiceView, applied: &[&DefinitionNote]) -> Markup {
     html! {
         @for note in applied {
             @if let Noted::Applied { version, rollback_to } = note.what {

@@ -21,7 +21,7 @@ pub(super) async fn page(visit: &Visit) -> Result<Page, ErrorBody> {
             h1 { (count(teams.len(), "team")) }
             p.lead {
                 @if let Some(team) = current {
-                    "All pages show the team " b { (team) } ". Choose another one below, or "
+                    "The pages in this tab show the team " b { (team) } ". Choose another one below, or "
                     a href=(address("/", &[("team", ALL)])) { "see all teams" } "."
                 } @else if teams.len() > 1 {
                     "Pages show the jobs of all teams, and the queues, definitions and files of " b { "default" }

@@ -15,7 +15,7 @@ pub(super) const ANSWER: Tool = Tool {
     name: "answer",
     description: "Answer a question that a job asks. The first answer is final. Questions are meant for people: answer \
                   only what your user has decided.",
-    effect: Effect::Destroys,
+    effect: Effect::Answers,
     parameters: &[
         required("question", Kind::Text, "Id of the question, from explain or overview"),
         required("answer", Kind::Text, ""),
@@ -64,7 +64,10 @@ async fn answer(call: &Call<'_>) -> Outcome {
         answer: arguments.required("answer").to_owned(),
         idempotency_key: call.key(),
     }));
-    let target = json!({"id": asked.id, "question": asked.question_text(), "asked_by": asked.step_of});
+    let mut target = json!({"id": asked.id, "question": asked.question_text(), "asked_by": asked.step_of});
+    if let Some(details) = asked.question.as_ref().and_then(|question| question.details.as_ref()) {
+        target["details"] = String::from_utf8_lossy(details.as_bytes()).into();
+    }
     let Reply::Step(StepReply::Answer(answered)) = call.change(request, target).await? else {
         return Err(unexpected().into());
     };

@@ -3,7 +3,7 @@
 use quorla_client::{
     ApplyDefinition, DefinitionApplied, DefinitionReply, DefinitionRequest, ErrorBody, ErrorCode, Reply, Request,
 };
-use quorla_definitions::{Parsed, as_toml, changes, read_definition};
+use quorla_definitions::{Parsed, applied_changes, as_toml, read_definition};
 use serde_json::json;
 
 use super::{CURSOR, Call, Effect, KEY, Outcome, Tool, services};
@@ -41,7 +41,7 @@ pub(super) const APPLY: Tool = Tool {
         optional("service", Kind::Text, "Instead of text: the service for `action`"),
         optional("action", Kind::Choice(services::ACTIONS), ""),
         optional("instances", Kind::Number(0, u32::MAX as u64), "For scale. Default: as its definition says"),
-        optional("version", Kind::Number(1, u32::MAX as u64), "For move: its jobs go to the newest. Default: all"),
+        optional("version", Kind::Number(1, u32::MAX as u64), "move: old one, default all; rollback: current one"),
         KEY,
     ],
     perform: |call| Box::pin(apply(call)),
@@ -92,7 +92,7 @@ async fn apply(call: &Call<'_>) -> Outcome {
     }
     let Parsed { definition, overrides, .. } = read_definition(arguments.required("text").as_bytes(), None)
         .map_err(|mistake| ErrorBody::new(mistake.code, format!("read the definition: {mistake}")))?;
-    let request = |dry_run: bool| {
+    let request = |dry_run: bool, pins| {
         Request::Definition(DefinitionRequest::Apply(Box::new(ApplyDefinition {
             request_id: caller.draw_request_id(),
             definition: definition.clone(),
@@ -100,18 +100,21 @@ async fn apply(call: &Call<'_>) -> Outcome {
             idempotency_key: call.key().filter(|_| !dry_run),
             if_version: None,
             drop_overlays: false,
+            pins,
         })))
     };
     // The dry run tells the person who approves what is replaced.
-    let mut applied = ask!(caller, request(true), Reply::Definition(DefinitionReply::Applied(applied)) => applied);
+    let mut applied =
+        ask!(caller, request(true, Vec::new()), Reply::Definition(DefinitionReply::Applied(applied)) => applied);
     if let Some(previous) = applied.previous.as_ref().filter(|_| !arguments.flag("keep_step_values")) {
         overrides.check(previous, &definition)?;
     }
-    let changes = if applied.changed { changes(applied.previous.as_ref(), &definition) } else { Vec::new() };
-    let changes: Vec<String> = changes.iter().map(ToString::to_string).collect();
+    let changes: Vec<String> = applied_changes(&applied, &definition).iter().map(ToString::to_string).collect();
     let is_dry_run = arguments.flag("dry_run");
     if !is_dry_run {
-        let reply = call.change(request(false), json!({"definition": definition.name, "changes": changes})).await?;
+        let reply = call
+            .change(request(false, applied.pins.clone()), json!({"definition": definition.name, "changes": changes}))
+            .await?;
         let Reply::Definition(DefinitionReply::Applied(done)) = reply else { return Err(unexpected().into()) };
         applied = done;
     }

@@ -192,7 +192,7 @@ async fn overview(call: &Call<'_>) -> Outcome {
             Report::new(format!("Workers: {}.", workers.len()), json!({"workers": workers}))
         }
         "models" => {
-            let request = Request::Model(ModelRequest::List { with_health: true });
+            let request = Request::Model(ModelRequest::List { with_health: true, read: READ });
             let list = ask!(caller, request, Reply::Model(ModelReply::List(list)) => list);
             Report::new(format!("Language models: {}.", list.models.len()), json!(list))
         }

@@ -53,8 +53,8 @@ pub(super) async fn change(call: &Call<'_>) -> Outcome {
         return Err(invalid("`dry_run` is only for `text`, and `instances` only for the action scale").into());
     }
     let version = arguments.number("version").and_then(|version| u32::try_from(version).ok());
-    if version.is_some() && action != "move" {
-        return Err(invalid("`version` is only for the action move").into());
+    if version.is_some() && !["move", "rollback"].contains(&action.as_str()) {
+        return Err(invalid("`version` is only for the action move, and for rollback").into());
     }
     // Refuses a name that is no service, before a person is asked.
     let request = Request::Service(ServiceRequest::Endpoints { name: Some(name.clone()), read: READ });
@@ -75,6 +75,7 @@ pub(super) async fn change(call: &Call<'_>) -> Outcome {
                 name,
                 change,
                 idempotency_key,
+                if_version: version,
             }))
         }
     };

@@ -42,7 +42,7 @@ pub(super) const RUN: Tool = Tool {
             "options",
             Kind::Object,
             "Further keys of a job, such as timeout (\"10m\"), attempts, cpu, memory (\"2GiB\"), priority (0-100), labels, \
-             constraints ([\"zone=a\"]), working_directory, sandbox (true), network (\"none\", or hosts), image, \
+             constraints ([\"zone=a\"]), working_directory, sandbox (true), network (none, public, or hosts), image, \
              secrets ({VARIABLE: secret name}), save ([\"out\"], \
              for the tool files). For a definition: params, due, no_cache",
         ),

@@ -6,6 +6,7 @@ use quorla_api::{DefinitionChange, QueueLimits};
 
 use crate::{
     apply::transaction::Transaction,
+    audit::WorkRevocation,
     command::{AnswerQuestion, ChangeState, CreateToken, DrainNode, LabelNode, Request, RetryFrom, StateChange},
     erasure::{BeginErasure, Subject},
     ids::{JobId, NodeId, Principal, TeamId, TokenId},
@@ -225,4 +226,14 @@ pub(crate) fn revoked_token(names: &dyn AuditNames, by: Option<Principal>, token
     Decision::new(by, "token.revoke", token.map_or("", |token| &token.name))
         .in_team(token.and_then(|token| token.team).unwrap_or_default())
         .maybe("for", token.and_then(|token| token.person.as_ref()))
+}
+
+pub(crate) fn revoked_with_work(names: &dyn AuditNames, revocation: &WorkRevocation) -> Decision {
+    let tokens = names.tokens();
+    let valid = revocation.tokens.iter().find_map(|id| tokens.find(*id));
+    let successor = revocation.successor.and_then(|id| tokens.find(id));
+    Decision::new(Some(revocation.by), "token.revoke", &revocation.name)
+        .in_team(revocation.team)
+        .maybe("for", valid.and_then(|token| token.person.as_ref()))
+        .maybe("its work goes to", successor.map(|token| &token.name))
 }

@@ -2,10 +2,13 @@
 
 use crate::{
     apply::transaction::Transaction,
-    cost::{Booking, BudgetScope, Cost, DayHead, JobSpending, Payer, SumKey, SumLine, SumRecord, Tally},
+    cost::{
+        Booking, BudgetScope, Cost, CostBy, DayHead, JobSpending, Payer, Spenders, SumKey, SumLine, SumRecord, Tally,
+    },
     ids::{JobId, TeamId},
     ledger::Records,
     tables::{self, HAS_COSTS, Key},
+    version::BUDGETS_FOR_EACH,
 };
 
 /// A cost, as reports show it and as budgets count it.
@@ -23,8 +26,8 @@ struct BookingChange {
 }
 
 impl<R: Records> Transaction<'_, R> {
-    /// Adds a new charge, and notes in its booking which sums have got it.
-    pub(super) fn book(&mut self, booking: &mut Booking, amounts: Amounts) {
+    /// Adds a new charge, and notes in its booking which sums have got it. Only a charge for a paid service has `spenders`.
+    pub(super) fn book(&mut self, booking: &mut Booking, amounts: Amounts, spenders: Option<&Spenders>) {
         if !self.hot().budgets.has_costs {
             self.put_key(Key::from(HAS_COSTS));
             self.hot_mut().budgets.has_costs = true;
@@ -35,21 +38,29 @@ impl<R: Records> Transaction<'_, R> {
         let head_key = tables::cost_sum(SumKey::head(day, team));
         let former: DayHead = self.read(&head_key).unwrap_or_default();
         let mut head = former.clone();
-        for line in &mut booking.lines {
+        for mut line in std::mem::take(&mut booking.lines) {
             let own = SumKey::of(day, team, &line.by, &line.value);
             let mut key = own;
             let mut sum: Option<SumRecord> = self.read(&tables::cost_sum(own));
-            if sum.is_none() && (head.admit(&line.by) || self.has_budget(team, line)) {
-                sum =
-                    Some(SumRecord { value: Some(line.value.clone()), name: line.name.take(), ..SumRecord::default() });
+            if sum.is_none() && (head.admit(&line.by) || self.has_budget(team, line.scope())) {
+                sum = Some(SumRecord {
+                    value: Some(line.value.clone()),
+                    name: line.name.take(),
+                    spenders: spenders.filter(|_| line.by == CostBy::Model).cloned(),
+                    ..SumRecord::default()
+                });
             } else if sum.is_none() && !head.omits(&line.by) {
                 key = SumKey::shared(day, team, &line.by);
                 sum = Some(self.read(&tables::cost_sum(key)).unwrap_or_default());
             }
-            if let Some(sum) = sum {
+            if let Some(mut sum) = sum {
+                sum.spenders = sum.spenders.take().zip(spenders).map(|(known, new)| known.with(new));
                 line.sum = Some(key);
-                self.put(tables::cost_sum(key), change.of_sum(sum, line));
+                self.put(tables::cost_sum(key), change.of_sum(sum, &line));
             }
+            let unreported = if line.sum == Some(own) { None } else { self.book_unreported(booking, &line, change) };
+            booking.lines.push(line);
+            booking.lines.extend(unreported);
         }
         if head != former {
             self.put(head_key, head);
@@ -90,8 +101,20 @@ impl<R: Records> Transaction<'_, R> {
         }
     }
 
-    fn has_budget(&self, team: TeamId, line: &SumLine) -> bool {
-        line.scope().is_some_and(|scope| self.hot().budgets.of_scope(team, scope).next().is_some())
+    /// R234: counts a value that has no sum in reports, if each value of its label has a budget. Returns the line for that.
+    fn book_unreported(&mut self, booking: &Booking, line: &SumLine, change: BookingChange) -> Option<SumLine> {
+        if self.replays_before(BUDGETS_FOR_EACH) || !self.has_budget(booking.team, line.scope()?.to_each()) {
+            return None;
+        }
+        let key = SumKey::unreported(booking.day, booking.team, &line.by, &line.value);
+        let line = SumLine { is_shown: false, sum: Some(key), ..line.clone() };
+        let sum: SumRecord = self.read(&tables::cost_sum(key)).unwrap_or_default();
+        self.put(tables::cost_sum(key), change.of_sum(sum, &line));
+        Some(line)
+    }
+
+    fn has_budget(&self, team: TeamId, scope: Option<BudgetScope>) -> bool {
+        scope.is_some_and(|scope| self.hot().budgets.of_scope(team, scope).next().is_some())
     }
 }
 

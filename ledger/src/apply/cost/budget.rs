@@ -24,6 +24,7 @@ use crate::{
     reply::Refusal,
     tables,
     team::SWEPT_KEYS_MAX,
+    version::BUDGETS_FOR_EACH,
 };
 
 /// The most retries that one command follows to find the latest.
@@ -57,11 +58,15 @@ impl<R: Records> Transaction<'_, R> {
         let id = BudgetId { team: request.team, scope, period: budget.period };
         let former = self.hot().budgets.find(&id);
         let is_fixed = self.check_may_change(request, former)?;
+        // A budget for one value replaces that of each value.
+        let of_each = id.to_each().filter(|_| !self.replays_before(BUDGETS_FOR_EACH));
+        let of_each = of_each.and_then(|each| self.hot().budgets.find(&each));
+        self.check_may_change(request, of_each)?;
         if former.is_none() && self.hot().budgets.of_team(id.team).count() >= BUDGETS_MAX {
             return Err(CostRefusal::BudgetsAreExhausted.into());
         }
         let today = self.today();
-        let unassigned = match former {
+        let unassigned = match former.or(of_each) {
             Some(former) => former.unassigned_on(today),
             None => id.unassigned(&|key| self.read_bytes(key), today),
         };
@@ -157,8 +162,15 @@ impl<R: Records> Transaction<'_, R> {
         let team = booking.team;
         let budgets = &self.hot().budgets;
         let jobs = booking.payers.iter().map(|payer| BudgetScope::Job(payer.job));
-        let scopes = booking.lines.iter().filter_map(SumLine::scope).chain(jobs);
-        let set = scopes.flat_map(|scope| budgets.of_scope(team, scope));
+        let mut summed: Vec<BudgetScope> = booking.lines.iter().filter_map(SumLine::scope).collect();
+        // The line of an unreported sum follows that of the shared one.
+        summed.dedup();
+        let of_labels = summed.iter().filter(|scope| matches!(scope, BudgetScope::Label { .. }));
+        let ids = of_labels.flat_map(|scope| {
+            [Period::Day, Period::Month].map(|period| BudgetId { team, scope: scope.clone(), period })
+        });
+        let inherited = ids.filter_map(|id| self.inherited(&id).map(|budget| ApplicableBudget { id, budget }));
+        let set = summed.iter().cloned().chain(jobs).flat_map(|scope| budgets.of_scope(team, scope));
         let submitted = booking.payers.iter().filter_map(|payer| {
             let budget = payer.budget?;
             Some(ApplicableBudget {
@@ -167,7 +179,13 @@ impl<R: Records> Transaction<'_, R> {
             })
         });
         let submitted = submitted.filter(|limit| budgets.find(&limit.id).is_none());
-        set.map(|record| ApplicableBudget { id: record.id.clone(), budget: record.budget }).chain(submitted).collect()
+        let set = set.map(|record| ApplicableBudget { id: record.id.clone(), budget: record.budget });
+        set.chain(submitted).chain(inherited).collect()
+    }
+
+    /// R234: the budget that the value of a label has because each value has it.
+    pub(super) fn inherited(&self, id: &BudgetId) -> Option<Budget> {
+        self.hot().budgets.inherited(id).filter(|_| !self.replays_before(BUDGETS_FOR_EACH)).map(|each| each.budget)
     }
 
     pub(super) fn tally(&self, id: &BudgetId) -> Tally {
@@ -175,16 +193,24 @@ impl<R: Records> Transaction<'_, R> {
     }
 
     /// Open charges don't count here: their refunds may take the budget far below the mark again.
-    pub(super) fn warn_if_settled(&mut self, booking: &Booking, limit: &ApplicableBudget) {
-        if !self.has_warned(&limit.id) {
-            self.warn(booking, limit, self.tally(&limit.id).settled());
+    pub(super) fn warn_if_settled(&mut self, booking: &Booking, limit: &ApplicableBudget, added: Money) {
+        let ApplicableBudget { id, budget } = limit;
+        if self.inherited(id).is_some() {
+            // A value has no record that could note its warning. But settled money only grows, so one charge passes the mark.
+            let spent = self.tally(id).settled();
+            let is_current = id.period.first(booking.day) == id.period.first(self.today());
+            if is_current && is_near(spent, *budget) && !is_near(spent.saturating_sub(added), *budget) {
+                self.publish_warning(booking, limit, spent);
+            }
+        } else if !self.has_warned(id) {
+            self.warn(booking, limit, self.tally(id).settled());
         }
     }
 
     /// Publishes a budget's warning event, at most once in each period.
     pub(super) fn warn(&mut self, booking: &Booking, limit: &ApplicableBudget, spent: Money) {
         let ApplicableBudget { id, budget } = limit;
-        if spent.percent_of(budget.amount) < BUDGET_WARNING_PERCENT.into() || self.has_warned(id) {
+        if !is_near(spent, *budget) || self.has_warned(id) || self.inherited(id).is_some() {
             return;
         }
         let warned = Some(id.period.first(self.today()));
@@ -197,6 +223,11 @@ impl<R: Records> Transaction<'_, R> {
             }
             (None, _) => unreachable!("only jobs bring their own budgets"),
         }
+        self.publish_warning(booking, limit, spent);
+    }
+
+    fn publish_warning(&mut self, booking: &Booking, limit: &ApplicableBudget, spent: Money) {
+        let ApplicableBudget { id, budget } = limit;
         let warning = BudgetWarning { scope: id.scope.clone(), budget: *budget, spent };
         let event = ClusterEvent::BudgetWarning;
         if self.is_read(id.team, event) && !self.is_of_reader(booking, id) {
@@ -256,4 +287,9 @@ impl<R: Records> Transaction<'_, R> {
         self.put(tables::budget(&record.id), &record);
         self.hot_mut().budgets.put(record);
     }
+}
+
+/// Whether this much has reached the mark of the budget's warning.
+fn is_near(spent: Money, budget: Budget) -> bool {
+    spent.percent_of(budget.amount) >= u64::from(BUDGET_WARNING_PERCENT)
 }

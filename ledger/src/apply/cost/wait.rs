@@ -14,7 +14,7 @@ use crate::{
     reply::Reply,
     spec::Restart,
     tables,
-    version::SKIPS_ARE_NO_PROGRESS,
+    version::{BUDGETS_FOR_EACH, SKIPS_ARE_NO_PROGRESS},
 };
 
 /// Jobs that one command resumes.
@@ -79,8 +79,9 @@ impl<R: Records> Transaction<'_, R> {
 
     /// Notes that a budget may have room, if any job waits for it.
     pub(super) fn recheck(&mut self, id: &BudgetId) {
-        if self.hot().budgets.waiting(id).len() > 0 && !self.hot().defect.is(Defect::BudgetWaitersForgotten) {
-            self.put(tables::budget_recheck(id), Recheck { id: id.clone(), promised: Money::ZERO });
+        let is_awaited = self.hot().budgets.waiting(id).len() > 0 || !self.awaited_values(id, None, 1).is_empty();
+        if is_awaited && !self.hot().defect.is(Defect::BudgetWaitersForgotten) {
+            self.put(tables::budget_recheck(id), Recheck { id: id.clone(), promised: Money::ZERO, after: None });
             self.hot_mut().budgets.rechecks.insert(id.clone());
         }
     }
@@ -88,6 +89,13 @@ impl<R: Records> Transaction<'_, R> {
     pub(super) fn resume_waiters(&mut self, id: &BudgetId) -> Outcome {
         let key = tables::budget_recheck(id);
         let mut recheck: Recheck = self.read(&key).ok_or(CostRefusal::BudgetIsUnknown)?;
+        // R234: each value has its own room, so a change for all of them only passes the note on.
+        let mut values = self.awaited_values(id, recheck.after.as_deref(), RESUMED_MAX);
+        values.iter().for_each(|value| self.recheck(value));
+        if values.len() == RESUMED_MAX {
+            self.put(key, Recheck { after: values.pop().map(Box::new), ..recheck });
+            return Ok(DONE);
+        }
         let room = self.room_for_waiters(id);
         let fits = |waiter: &&BudgetWaiter| {
             recheck.promised += waiter.needs;
@@ -114,13 +122,20 @@ impl<R: Records> Transaction<'_, R> {
         Ok(DONE)
     }
 
+    fn awaited_values(&self, each: &BudgetId, after: Option<&BudgetId>, count_max: usize) -> Vec<BudgetId> {
+        if self.replays_before(BUDGETS_FOR_EACH) {
+            return Vec::new();
+        }
+        self.hot().budgets.awaited_values(each, after).take(count_max).cloned().collect()
+    }
+
     /// `None` if no job has a reason to wait any more, because the budget is gone or lets jobs fail now.
     fn room_for_waiters(&self, id: &BudgetId) -> Option<Money> {
-        let submitted = || match id.scope {
+        let implied = || match id.scope {
             BudgetScope::Job(job) => self.kept_spec(job)?.budget.map(|budget| *budget),
-            _ => None,
+            _ => self.inherited(id),
         };
-        let budget = self.hot().budgets.find(id).map(|record| record.budget).or_else(submitted);
+        let budget = self.hot().budgets.find(id).map(|record| record.budget).or_else(implied);
         let budget = budget.filter(|budget| budget.waits && budget.period == id.period)?;
         Some(budget.amount.saturating_sub(self.tally(id).spent))
     }

@@ -280,6 +280,12 @@ impl Command {
                 sender: Sender::Unlimited,
                 adds_work: false,
             },
+            Self::Audit(AuditCommand::RevokeWithWork(revocation)) => Policy {
+                check: None,
+                audit: audited(move |names| decision::revoked_with_work(names, revocation)),
+                sender: Sender::Unlimited,
+                adds_work: false,
+            },
 
             Self::RevokeKey(revoke) => Policy {
                 check: checked(move || check_reason(revoke.reason.as_deref())),
@@ -313,6 +319,10 @@ impl Command {
                 sender: Sender::Unlimited,
                 adds_work: false,
             },
+            // The node names the sender's own token, and a login can do only what that token can.
+            Self::Audit(AuditCommand::ChangeLogin { .. }) => {
+                Policy { check: None, audit: None, sender: Sender::Unlimited, adds_work: false }
+            }
             // Administrators request it to compare the replicas. It changes no record, so it is no decision.
             Self::MarkContentHash => Policy { check: None, audit: None, sender: Sender::Unlimited, adds_work: false },
 

@@ -92,7 +92,7 @@ impl<R: Records> Transaction<'_, R> {
         Err(unmet(&why))
     }
 
-    fn newest_retry(&self, of: JobId) -> Option<JobId> {
+    pub(super) fn newest_retry(&self, of: JobId) -> Option<JobId> {
         self.read(&tables::newest_retry(of))
     }
 }

@@ -1,7 +1,7 @@
 //! Updates of services: they begin, ask for promotion, succeed or roll back. The service's record has the progress of
 //! an update, and users wait for the update's job.
 
-use quorla_api::limits::SERVICE_VERSIONS_KEPT_MAX;
+use quorla_api::limits::{REASON_BYTES_MAX, SERVICE_VERSIONS_KEPT_MAX};
 
 use super::DONE;
 use crate::{
@@ -25,7 +25,7 @@ use crate::{
         UpdateVerdict,
     },
     spec::{Demand, JobSpec, Program, Resources, Restart},
-    version::KEEPS_VERSIONS,
+    version::{CHANGES_AS_SEEN, KEEPS_VERSIONS, ROLLBACKS_EXPLAINED},
 };
 
 /// The answers to the question whether an update is promoted.
@@ -112,9 +112,13 @@ impl<R: Records> Transaction<'_, R> {
             return;
         }
         let now = self.now();
+        let is_rollback = record.is_rolling_back() && !self.replays_before(CHANGES_AS_SEEN);
         let update = record.update.take();
         if let Some(good) = record.good.replace(record.target.clone()) {
-            record.former = Some(good.version).filter(|version| *version != record.target.version).or(record.former);
+            if good.version != record.target.version {
+                // R221: a person has rolled that version back, so it is not good.
+                record.former = (!is_rollback).then_some(good.version);
+            }
             record.kept.iter_mut().filter(|kept| kept.code == good.code).for_each(|kept| kept.since = now);
         }
         // The instance that has checked the version stays for one cooldown: work often follows an update.
@@ -141,6 +145,7 @@ impl<R: Records> Transaction<'_, R> {
         self.end_update(&update, JobState::Failed { at, failure: Failure::Update { why: told } }, None);
         if let Some(good) = good {
             self.raise_rolled_back(&record, good.version, why);
+            self.explain_rollback(instance, why);
             // The policy table can't express this: only apply knows whether there is a version to return to.
             let decision = Decision::new(None, "definition.rollback", &record.name).in_team(record.team);
             let detail = format!("to version {}; the update to version {} has failed", good.version, bad.version);
@@ -153,6 +158,16 @@ impl<R: Records> Transaction<'_, R> {
         record.kept.retain(|kept| kept.code != bad.code || stay);
         record.last_update.iter_mut().for_each(|last| last.failed_instance = instance);
         self.save_service(record);
+    }
+
+    /// Notes why the instance that has failed an update will be stopped, if it still runs.
+    fn explain_rollback(&mut self, instance: Option<JobId>, why: &str) {
+        let live = instance.and_then(|job| self.live_job(job)).filter(|_| !self.replays_before(ROLLBACKS_EXPLAINED));
+        if let Some(job) = live.filter(|job| job.cancel_reason.is_none()) {
+            let mut reason = format!("its version was rolled back: {why}");
+            reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+            self.save_job(JobRecord { cancel_reason: Some(reason), ..job });
+        }
     }
 
     /// After the job of an update, or its question, has ended: notes what a person has decided with that.

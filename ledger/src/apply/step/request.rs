@@ -56,6 +56,9 @@ impl<R: Records> Transaction<'_, R> {
             return Ok(reply);
         }
         let requester = self.requester_of(&asked)?;
+        if asked.may_have_effect() {
+            requester.check_may_have_effect()?;
+        }
         if requester.restart() != Restart::OnFailure || requester.session().is_some() {
             return Err(Refusal::RequesterCannotHaveSteps);
         }

@@ -14,14 +14,14 @@ use crate::{
     limits::{DEFINITIONS_BYTES_MAX, DEFINITIONS_MAX, LIVE_BYTES_MAX, LIVE_JOBS_MAX},
     reply::Refusal,
     run::PlannedStep,
-    spec::JobSpec,
+    spec::{JobSpec, check::SpecFault},
     team::{TeamQuota, TeamRefusal},
     units::to_u64,
 };
 
 impl<R: Records> Transaction<'_, R> {
-    /// Refuses a job that its team may never run, and gives it the sandbox and the hosts that the team requires. Returns whether
-    /// that changed it.
+    /// Refuses a job that its team may never run, and gives it the sandbox and the hosts that the team requires, or else the
+    /// default network of its sandbox. Returns whether that changed it.
     pub(crate) fn follow_team_rules(&self, spec: &mut JobSpec) -> Result<bool, Refusal> {
         self.check_demand_of_team(spec)?;
         let lacks_sandbox = self.lacks_sandbox(spec);
@@ -31,7 +31,11 @@ impl<R: Records> Transaction<'_, R> {
         let options = &mut spec.program.options;
         let hosts =
             self.hosts_of_team(spec.demand.team).filter(|_| options.sandbox && options.network == Network::Host);
-        let Some(hosts) = hosts else { return Ok(lacks_sandbox) };
+        let Some(hosts) = hosts else {
+            // R205: only commands of version 5 have an isolation, so earlier entries keep their network.
+            let network = options.network_in_effect();
+            return Ok((std::mem::replace(&mut options.network, network) != network) || lacks_sandbox);
+        };
         options.network = Network::Cluster;
         options.hosts = hosts.to_vec();
         Ok(true)
@@ -125,6 +129,11 @@ impl<R: Records> Transaction<'_, R> {
             && let Some(host) = spec.program.options.hosts.iter().find(|host| !host.is_within(allowed))
         {
             return Err(TeamRefusal::HostIsNotAllowed(host.clone()).into());
+        }
+        let options = &spec.program.options;
+        if options.network == Network::Public && options.hosts.is_empty() && self.hosts_of_team(spec.team()).is_some() {
+            let why = "the sandboxes of its team may reach only a list of hosts, so it can't have the network `public`";
+            return Err(Refusal::SpecIsInvalid(SpecFault::Invalid(why.to_owned())));
         }
         let settings = self.hot().trust.teams().settings(spec.team());
         let Some(quota) = TeamAccount::idle(spec.team(), settings).lack(&spec.demand) else { return Ok(()) };

@@ -80,10 +80,11 @@ fn check_tokens(golden: &mut Golden, by: Principal, id: TokenId, at: Millis) {
         team: None,
         inputs: false,
         pool: None,
+        logins: Vec::new(),
     };
     golden.check("Token", &Stored::V1(token.clone()));
     let Token { name, person, limits, .. } = token;
-    let former = PrincipalRecord { principal: by, name: name.clone(), role: Some(role), limits: limits.clone(), at };
+    let former = PrincipalRecord::new(by, name.clone(), Some(role), limits.clone(), at);
     golden.check("Principal", &Stored::V1(former));
     let create = CreateToken {
         id,

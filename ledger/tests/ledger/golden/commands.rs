@@ -291,6 +291,7 @@ fn about_steps() -> Vec<Command> {
             function: "chat".into(),
             key: "ann".into(),
             change: StateChange::Rollback { to: 300 },
+            if_version: None,
         }),
         Command::LimitQueue { request: request(None), queue: "queue".into(), limits: queue_limits() },
         DefinitionCommand::AdvanceRun { run: job() }.into(),

@@ -94,8 +94,11 @@ fn check_records(golden: &mut Golden) {
     let record =
         BudgetRecord { id, budget: BUDGET, by: ALICE, at, is_fixed: true, unassigned: AMOUNT, warned: Some(DAY) };
     golden.check("BudgetRecord", &record);
-    golden.check("Recheck", &Recheck { id: budget_id(), promised: AMOUNT });
-    golden.check("SumRecord", &SumRecord { value: Some("v".into()), name: Some("n".into()), cost, tally });
+    golden.check("Recheck", &Recheck { id: budget_id(), promised: AMOUNT, after: None });
+    golden.check(
+        "SumRecord",
+        &SumRecord { value: Some("v".into()), name: Some("n".into()), cost, tally, spenders: None },
+    );
     golden.check("DayHead", &DayHead { values: [(CostBy::Queue, 2)].into(), has_more_labels: true });
 
     let line =

@@ -83,7 +83,7 @@ fn commands() -> Vec<DefinitionCommand> {
     };
     vec![
         DefinitionCommand::Apply { request: request(), template: Box::new(pipeline()), first_due, if_version: None },
-        DefinitionCommand::Change { request: request(), name: "d".into(), change, first_due: None },
+        DefinitionCommand::Change { request: request(), name: "d".into(), change, first_due: None, if_version: None },
         DefinitionCommand::Start { request: request(), name: "d".into(), input: Some(vec![1]), seed: 7, options: None },
         DefinitionCommand::Retry(RetryFrom { from: Some("a".into()), ..RetryFrom::new(request(), job(), 7) }),
         DefinitionCommand::Publish(Publish {

@@ -1,8 +1,8 @@
-//! Version 4: the commands and records of erasures.
+//! The commands and records of erasures.
 
 use quorla_ledger::{
     command::{Command, Request},
-    cost::{Day, SumKey},
+    cost::{Day, Spenders, SumKey, SumRecord},
     erasure::{BeginErasure, ErasureCommand, ErasureCounts, ErasureRecord, ErasureStep, Subject, Tombstone},
     files::FilesDigest,
     ids::{JobId, NodeId, Principal, TeamId},
@@ -59,5 +59,14 @@ fn erasures_keep_their_bytes() {
         "Keys",
         &[tables::erasure(id), tables::erasure_subject(id), tables::tombstone(&[18; 16])].concat(),
     );
+    golden.finish();
+}
+
+#[test]
+fn what_follows_the_data_of_a_customer_keeps_its_bytes() {
+    let mut golden = Golden::read("erasures_v5.hex", include_str!("erasures_v5.hex"));
+    golden.check("EraseEvents", &ErasureStep::EraseEvents(vec![4]));
+    let spenders = Some(Spenders { common: Vec::new(), jobs: vec![JobId(2)] });
+    golden.check("SumRecord", &SumRecord { spenders, ..SumRecord::default() });
     golden.finish();
 }

@@ -63,7 +63,15 @@ fn file_sets_keep_their_bytes() {
     };
     golden.check("Set", &Stored::V1(set));
     golden.check("Head", &Stored::V1(head));
-    golden.check("Name", &Stored::V1(NameRecord { name: "a".into(), versions: vec![version], given: Vec::new() }));
+    golden.check(
+        "Name",
+        &Stored::V1(NameRecord {
+            name: "a".into(),
+            versions: vec![version],
+            given: Vec::new(),
+            has_separate_home: false,
+        }),
+    );
     golden.check("Output", &Stored::V1(OutputRecord { job, fence, digest, at, is_final: true }));
     golden.check("Saved", &Saved { files: Some(digest), result_sets: vec![digest], ..Saved::default() });
     golden.check("Named", &FilesOutcome::Named(Box::new(version)));

@@ -65,6 +65,8 @@ fn kept_events_keep_their_bytes() {
         from: Some("d".into()),
         input_bytes: Bytes(6),
         handled_by: [].into(),
+        publisher: None,
+        is_erased: false,
     };
     golden.check("Entries", &vec![KeptEntry::Event(Box::new(event)), KeptEntry::Cursor(of.clone())]);
     golden.check("Head", &KeptHead { team, last: 4, bytes: Bytes(5) });

@@ -21,3 +21,13 @@ fn lists_of_hosts_keep_their_bytes() {
     golden.check("End", &AttemptEnd { network: Some(Box::new(used)), ..AttemptEnd::given_up() });
     golden.finish();
 }
+
+#[test]
+fn isolations_and_the_network_public_keep_their_bytes() {
+    use quorla_api::{Isolation, Network};
+
+    let mut golden = Golden::read("networks_v5.hex", include_str!("networks_v5.hex"));
+    golden.check("Isolation", &vec![Isolation::Trusted, Isolation::Untrusted, Isolation::UntrustedOnHost]);
+    golden.check("Public", &Network::Public);
+    golden.finish();
+}

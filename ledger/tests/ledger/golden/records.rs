@@ -69,6 +69,7 @@ fn token(role: TokenRole) -> Token {
         team: None,
         inputs: false,
         pool: None,
+        logins: Vec::new(),
     }
 }
 

@@ -4,7 +4,7 @@ use quorla_api::{EventRange, EventTopic, EventsReplayed, RetryOptions};
 use quorla_ledger::{
     command::RetryFrom,
     definition::{Cause, Origin},
-    ids::Principal,
+    ids::{JobId, Principal},
     kept_event::{KeptEvent, ReplayKept},
     run::{Flaw, StepFault},
     tables,
@@ -44,6 +44,8 @@ fn options_of_retries_and_handled_events_keep_their_bytes() {
         from: None,
         input_bytes: Bytes(6),
         handled_by: [("d".to_owned(), 2)].into(),
+        publisher: Some(JobId(7)),
+        is_erased: true,
     };
     golden.check("Event", &event);
     golden.finish();

@@ -81,6 +81,7 @@ pub(super) fn job_extras() -> JobExtras {
         budget_waits: 0,
         unique: None,
         settled_in: 0,
+        trial: None,
     }
 }
 

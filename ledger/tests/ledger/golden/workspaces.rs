@@ -30,7 +30,7 @@ fn what_prevents_stale_results_keeps_its_bytes() {
     golden.check("WorkspaceHasOtherFiles", &FilesRefusal::WorkspaceHasOtherFiles);
     golden.check("WorkspaceFiles", &vec![WorkspaceFiles::Update, WorkspaceFiles::Initial]);
     let given = vec![GivenFiles { version: 3, files: Vec::new() }];
-    golden.check("Name", &NameRecord { name: "w".into(), versions: Vec::new(), given });
+    golden.check("Name", &NameRecord { name: "w".into(), versions: Vec::new(), given, has_separate_home: true });
     golden.check("SetTimes", &SetTimes(vec![(TeamId(2), "x".into())]));
     golden.check_bytes("KeyOfSetTimes", &tables::set_times(digest));
     golden.check("Unkept", &vec![Unkept::CodeIsOnNode, Unkept::StepCodeUnknown]);

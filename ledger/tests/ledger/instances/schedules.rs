@@ -96,8 +96,14 @@ fn a_schedule_and_the_definition_of_a_client_never_replace_each_other() {
     assert!(format!("{:?}", cluster.refused(declaration)).contains("a definition has its name"));
     let removal = |cluster: &mut ServiceWorld| -> Command {
         let request = cluster.request();
-        DefinitionCommand::Change { request, name: "review".into(), change: DefinitionChange::Remove, first_due: None }
-            .into()
+        DefinitionCommand::Change {
+            request,
+            name: "review".into(),
+            change: DefinitionChange::Remove,
+            first_due: None,
+            if_version: None,
+        }
+        .into()
     };
     let command = removal(&mut cluster);
     cluster.run(command);

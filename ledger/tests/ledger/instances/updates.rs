@@ -2,7 +2,8 @@
 
 use quorla_api::{DefinitionChange, IdentityProvider, Route, RouteAccess, UpdatePolicy};
 use quorla_ledger::{
-    definition::{DefinitionRecord, Template},
+    command::DefinitionCommand,
+    definition::{DefinitionRecord, DefinitionRefusal, Template},
     files::{FilesCommand, FilesDigest, FilesNameChange, FilesRef, Owner},
     ids::{JobId, TeamId},
     limits::DEFINITION_VERSIONS_KEPT,
@@ -14,6 +15,7 @@ use quorla_ledger::{
     spec::JobSpec,
     tables::Table,
     units::Millis,
+    version::CHANGES_AS_SEEN,
 };
 
 use super::{ServiceWorld, web};
@@ -245,6 +247,27 @@ fn a_rollback_goes_at_once_to_the_last_good_version_however_old_that_is() {
     cluster.roll_out(web(2, "c", |_| {}));
     cluster.define(web(2, "d", |_| {}));
     assert_eq!(cluster.count(Table::DefinitionVersions), DEFINITION_VERSIONS_KEPT as usize);
+}
+
+#[test]
+fn a_second_rollback_never_returns_to_the_version_that_the_first_has_left() {
+    let mut cluster = ServiceWorld::serving(1, web(1, "a", |_| {}));
+    cluster.change_counters(|meta| meta.command_version = CHANGES_AS_SEEN);
+    cluster.roll_out(web(1, "broken", |_| {}));
+    let roll_back = |cluster: &mut ServiceWorld, if_version| {
+        let request = cluster.request();
+        let change = DefinitionChange::Rollback { to: None };
+        cluster
+            .run(DefinitionCommand::Change { request, name: "web".into(), change, first_due: None, if_version }.into())
+    };
+    assert!(matches!(roll_back(&mut cluster, Some(2)), Reply::Definition(_)));
+    let differs = DefinitionRefusal::VersionDiffers { expected: 2, current: 3 };
+    assert_eq!(roll_back(&mut cluster, Some(2)), Reply::Refused(differs.into()));
+    assert_eq!(roll_back(&mut cluster, None), Reply::Refused(ServiceRefusal::NoGoodVersion.into()), "while it runs");
+    cluster.settle();
+    cluster.all_start();
+    assert_eq!(cluster.web().record().update, None);
+    assert_eq!(roll_back(&mut cluster, None), Reply::Refused(ServiceRefusal::NoGoodVersion.into()));
 }
 
 #[test]

@@ -213,6 +213,7 @@ fn job_of(request: &Request) -> Option<JobId> {
         Request::Terminal(TerminalRequest::Type(keys)) => keys.job,
         Request::Model(ModelRequest::Show(job)) | Request::JobUrl(JobUrlRequest::Questions(job)) => *job,
         Request::JobUrl(JobUrlRequest::Sign(sign)) => sign.job,
+        Request::Trial(quorla_api::TrialRequest::Report(query)) => query.pair.unwrap_or(query.job),
         _ => return None,
     })
 }

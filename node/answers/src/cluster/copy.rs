@@ -1,14 +1,15 @@
 //! Copies of the ledger for backups that are made elsewhere. A copy is kept until two newer ones are requested, or
-//! until it is no longer read.
+//! until no backup runs any more. It has all that was erased since it was made, so this node can't scrub while it is kept (R217).
 
 use std::{
-    collections::VecDeque,
+    collections::{HashMap, VecDeque},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use quorla_api::{
-    CopyPiece, CopyQuery, ErrorBody, ErrorCode, LedgerCopy, ReadLevel, Reply, limits::COPY_PIECE_BYTES_MAX,
+    CopyPiece, CopyQuery, ErrorBody, ErrorCode, FilesRequest, LedgerCopy, ReadLevel, Reply,
+    limits::COPY_PIECE_BYTES_MAX,
 };
 use quorla_consensus::succession;
 use quorla_node_data::backup::describe_copy;
@@ -17,14 +18,16 @@ use tokio::time::Instant;
 use crate::{About, handle::LedgerHandle, parts::Parts, result::IndexedResult, scope::Scope};
 
 const COPIES_MAX: usize = 2;
-/// A backup reads its copy piece by piece. A copy that is not read for this long is abandoned.
-const UNREAD_MAX: Duration = Duration::from_secs(15 * 60);
+/// A backup that has neither renewed its hold on the file sets nor read its copy for this long is gone.
+const SILENCE_MAX: Duration = Duration::from_secs(2 * 60);
 /// The interval between checks for abandoned copies.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const LOOK_EVERY: Duration = Duration::from_secs(10);
 
 /// The newest copies. Each holds disk space that the ledger itself may have freed.
 pub(crate) struct Copies<C = succession::LedgerCopy> {
     kept: Mutex<VecDeque<RetainedCopy<C>>>,
+    /// When each running backup has last renewed its hold at this node.
+    backups: Mutex<HashMap<u64, Instant>>,
 }
 
 struct RetainedCopy<C> {
@@ -43,7 +46,7 @@ pub(crate) struct CopyAnswers {
 
 impl<C> Default for Copies<C> {
     fn default() -> Self {
-        Self { kept: Mutex::default() }
+        Self { kept: Mutex::default(), backups: Mutex::default() }
     }
 }
 
@@ -63,8 +66,25 @@ impl<C: Clone> Copies<C> {
         Some(found.copy.clone())
     }
 
+    /// A backup holds the file sets before it asks for its copy, and ends that hold last.
+    fn note_hold(&self, backup: u64, holds: bool, now: Instant) {
+        let mut backups = self.running_backups(now);
+        if holds {
+            backups.insert(backup, now);
+        } else if backups.remove(&backup).is_some() && backups.is_empty() {
+            self.kept().clear();
+        }
+    }
+
     fn drop_unread(&self, now: Instant) {
-        self.kept().retain(|kept| now.duration_since(kept.read_at) < UNREAD_MAX);
+        let backups = self.running_backups(now);
+        self.kept().retain(|kept| !backups.is_empty() || now.duration_since(kept.read_at) < SILENCE_MAX);
+    }
+
+    fn running_backups(&self, now: Instant) -> MutexGuard<'_, HashMap<u64, Instant>> {
+        let mut backups = self.backups.lock().unwrap_or_else(PoisonError::into_inner);
+        backups.retain(|_, renewed| now.duration_since(*renewed) < SILENCE_MAX);
+        backups
     }
 
     /// Drops copies that are no longer read. Never returns.
@@ -88,6 +108,13 @@ impl CopyAnswers {
     /// Drops the copies that are no longer read. Never returns.
     pub(crate) async fn drop_unread(&self) {
         self.copies.tidy().await;
+    }
+
+    /// Learns from a request about file sets which backups run.
+    pub(crate) fn follow_backups(&self, request: &FilesRequest) {
+        if let FilesRequest::HoldForBackup { backup, holds } = *request {
+            self.copies.note_hold(backup, holds, Instant::now());
+        }
     }
 
     pub(crate) async fn copy_ledger(&self) -> IndexedResult {
@@ -135,10 +162,28 @@ mod tests {
         for id in 1..=3 {
             copies.keep(id, "copy", begin);
         }
-        assert_eq!((copies.find(1, begin), copies.find(2, at(600))), (None, Some("copy")));
-        copies.drop_unread(at(900));
-        assert_eq!((copies.find(3, at(900)), copies.find(2, at(1_000))), (None, Some("copy")));
-        copies.drop_unread(at(1_900));
-        assert_eq!(copies.find(2, at(1_900)), None);
+        assert_eq!((copies.find(1, begin), copies.find(2, at(100))), (None, Some("copy")));
+        copies.drop_unread(at(120));
+        assert_eq!((copies.find(3, at(120)), copies.find(2, at(130))), (None, Some("copy")));
+        copies.drop_unread(at(250));
+        assert_eq!(copies.find(2, at(250)), None);
+    }
+
+    #[test]
+    fn a_copy_goes_when_the_last_backup_ends_or_falls_silent() {
+        let copies = Copies::default();
+        let begin = Instant::now();
+        let at = |seconds| begin + Duration::from_secs(seconds);
+        copies.keep(1, "copy", begin);
+        (1..=2).for_each(|backup| copies.note_hold(backup, true, at(500)));
+        copies.drop_unread(at(510));
+        copies.note_hold(1, false, at(520));
+        assert_eq!(copies.kept().len(), 1, "another backup runs");
+        copies.note_hold(2, false, at(530));
+        assert_eq!(copies.kept().len(), 0);
+        copies.note_hold(3, true, at(600));
+        copies.keep(2, "copy", at(600));
+        copies.drop_unread(at(720));
+        assert_eq!(copies.kept().len(), 0);
     }
 }

@@ -11,6 +11,7 @@ use quorla_api::{
 use quorla_ledger::{
     limits::{FUNCTION_LABEL_PREFIX, RESERVED_LABEL_PREFIX},
     spec::{Constraint, Demand, LabelRule, input::READS_FILES},
+    trial::RUNS_TRIALS,
 };
 
 use crate::{refuse::bounded, result::ApiResult};
@@ -90,7 +91,7 @@ pub(crate) fn registered(attempt: &str, functions: Vec<Function>, own: Labels) -
 pub(crate) fn offered(labels: Labels) -> (Vec<Function>, Labels) {
     let (functions, own): (Labels, Labels) = labels
         .into_iter()
-        .filter(|(label, _)| label != READS_FILES)
+        .filter(|(label, _)| label != READS_FILES && label != RUNS_TRIALS)
         .partition(|(label, _)| label.starts_with(FUNCTION_LABEL_PREFIX));
     let functions = functions.iter().flat_map(|(label, versions)| {
         Function::versions_in(versions).map(|version| Function {

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use quorla_api::{ErrorBody, JobId, Price, TryOutcome, backoff::ExponentialBackoff};
+use quorla_api::{ErrorBody, JobId, Money, Price, TryOutcome, backoff::ExponentialBackoff};
 use quorla_ledger::{
     Command, Refusal, Reply,
     cost::{Charge, CostCommand, CostOutcome, CostRefusal},
@@ -48,6 +48,8 @@ pub(crate) struct UsageBound {
     pub(crate) price: Option<Price>,
     pub(crate) input_tokens: u64,
     pub(crate) output_tokens: u64,
+    /// What it can cost beside these tokens.
+    pub(crate) reserve: Money,
     /// The calling job, if the request is not one of its steps.
     pub(crate) for_job: Option<JobId>,
 }
@@ -63,12 +65,12 @@ pub(crate) struct GrantedCharge {
 ///
 /// # Errors `budget_exceeded`, `attempt_is_over`, or the cluster was unavailable for too long.
 pub(crate) async fn charge(ledger: &LedgerHandle, tried: Try, worst: UsageBound) -> ApiResult<GrantedCharge> {
-    let UsageBound { model, price, input_tokens, output_tokens, for_job } = worst;
+    let UsageBound { model, price, input_tokens, output_tokens, reserve, for_job } = worst;
     let mut charge = Charge {
         attempt: Requester { job: tried.job, fence: tried.fence },
         number: tried.number,
         model,
-        amount: price.map(|price| price.of(input_tokens, output_tokens)),
+        amount: price.map(|price| price.of(input_tokens, output_tokens) + reserve),
         input_tokens,
         output_tokens,
         for_job,

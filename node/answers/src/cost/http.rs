@@ -105,16 +105,26 @@ async fn spend(asked: RequestContext, (JobAt(job), new, Key(key)): (JobAt, NewEx
     }
 }
 
-/// Paging for the list of budgets.
+/// Which budgets are listed.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct BudgetsFrom {
     /// `next` of the previous page.
     from: Option<u32>,
+    /// Only the budgets that limit this value of a label, such as `customer=acme`, with what that value has spent.
+    label: Option<String>,
 }
 
 async fn list(asked: RequestContext, Query(page): Query<BudgetsFrom>) -> Answer<Found<BudgetPage>> {
-    let query = BudgetsQuery { scope: None, from: page.from.unwrap_or(0), read: ReadLevel::Linearizable };
+    let of_label = |label: String| match label.split_once('=') {
+        Some((name, value)) => Ok(BudgetScope::Label { name: name.to_owned(), value: value.to_owned() }),
+        None => Err(Problem::invalid("read the parameter `label`: write NAME=VALUE")),
+    };
+    let query = BudgetsQuery {
+        scope: page.label.map(of_label).transpose()?,
+        from: page.from.unwrap_or(0),
+        read: ReadLevel::Linearizable,
+    };
     budgets(asked, CostRequest::Budgets(query)).await
 }
 

@@ -54,7 +54,8 @@ impl DeclaredSchedules {
         let first_due = self.0.first_due(ATTEMPT, on.as_ref())?;
         let call = JobRequest::call(&function, &()).expect("null is JSON");
         let definition = on.map(|on| Definition::new(&function, call).on(on));
-        let template = definition.map(|definition| Box::new(template(&definition)));
+        let version = self.0.ledger.inspect(quorla_ledger::Ledger::command_version);
+        let template = definition.map(|definition| Box::new(template(&definition, version)));
         let command =
             Command::from(ServiceCommand::DefineSchedule(DefineSchedule { team, function, template, first_due }));
         self.0.ledger.propose(ATTEMPT, &command).await

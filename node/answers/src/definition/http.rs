@@ -110,6 +110,7 @@ async fn apply(
         idempotency_key,
         if_version: how.if_version,
         drop_overlays: how.drop_overlays.unwrap_or(false),
+        pins: Vec::new(),
     };
     ask_for!(asked, DefinitionRequest::Apply(Box::new(apply)), Applied).map(Found)
 }
@@ -188,8 +189,10 @@ async fn change(
     PathName(name): PathName,
     Key(idempotency_key): Key,
     change: DefinitionChange,
+    if_version: Option<u32>,
 ) -> Changed {
-    let change = ChangeDefinition { request_id: asked.front().draw_request(), name, change, idempotency_key };
+    let change =
+        ChangeDefinition { request_id: asked.front().draw_request(), name, change, idempotency_key, if_version };
     ask_for!(asked, DefinitionRequest::Change(change), Changed).map(Found)
 }
 
@@ -197,11 +200,11 @@ async fn pause(
     asked: RequestContext,
     (name, key, OptionalJson(Reason { reason })): (PathName, Key, OptionalJson<Reason>),
 ) -> Changed {
-    change(&asked, name, key, DefinitionChange::Pause { reason }).await
+    change(&asked, name, key, DefinitionChange::Pause { reason }, None).await
 }
 
 async fn resume(asked: RequestContext, (name, key): (PathName, Key)) -> Changed {
-    change(&asked, name, key, DefinitionChange::Resume).await
+    change(&asked, name, key, DefinitionChange::Resume, None).await
 }
 
 /// The version to restore.
@@ -210,17 +213,19 @@ async fn resume(asked: RequestContext, (name, key): (PathName, Key)) -> Changed 
 struct Rollback {
     /// Its number. Default: the one before the current one.
     to: Option<u32>,
+    /// Refuse with `definition_changed` unless this is the current version.
+    if_version: Option<u32>,
 }
 
 async fn rollback(
     asked: RequestContext,
-    (name, key, OptionalJson(Rollback { to })): (PathName, Key, OptionalJson<Rollback>),
+    (name, key, OptionalJson(Rollback { to, if_version })): (PathName, Key, OptionalJson<Rollback>),
 ) -> Changed {
-    change(&asked, name, key, DefinitionChange::Rollback { to }).await
+    change(&asked, name, key, DefinitionChange::Rollback { to }, if_version).await
 }
 
 async fn remove(asked: RequestContext, (name, key): (PathName, Key)) -> Answer<Done> {
-    change(&asked, name, key, DefinitionChange::Remove).await.map(|_| Done)
+    change(&asked, name, key, DefinitionChange::Remove, None).await.map(|_| Done)
 }
 
 /// Any JSON as it was written, or no body.

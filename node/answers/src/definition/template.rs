@@ -1,20 +1,19 @@
 //! Converts a checked definition into the jobs that the ledger stores for it.
 
 use quorla_api::{
-    Definition, DefinitionKindRef, DefinitionStep, FilesDigest, FilesRef, JobRequest, PLACEHOLDER,
-    limits::OUTPUT_TAIL_BYTES_MAX,
+    Definition, DefinitionKindRef, DefinitionStep, FilesDigest, JobRequest, PLACEHOLDER, limits::OUTPUT_TAIL_BYTES_MAX,
 };
 use quorla_ledger::{
     definition::Template,
-    files::NameRecord,
     run::{PlannedStep, Sources},
     spec::JobSpec,
-    tables,
+    version::SANDBOXES_UNTRUSTED,
 };
 
-use crate::{convert, reading::Reading, result::ApiResult};
+use crate::convert;
 
-pub(super) fn template(definition: &Definition) -> Template {
+/// `version` is that of the commands which the cluster uses.
+pub(super) fn template(definition: &Definition, version: u8) -> Template {
     let mut job = definition.job.clone().name(&definition.name);
     match definition.kind() {
         DefinitionKindRef::Job(_) | DefinitionKindRef::Service(_) => {}
@@ -25,7 +24,7 @@ pub(super) fn template(definition: &Definition) -> Template {
     }
     let plan = definition.steps.iter().zip(definition.awaited()).map(|(step, awaited)| PlannedStep {
         name: step.name.clone(),
-        spec: spec_of(definition, step),
+        spec: spec_of(definition, step, version),
         tasks: step.indices(),
         awaited: awaited.into_iter().map(|position| 1_u128 << position).sum(),
         when: step.when,
@@ -33,17 +32,7 @@ pub(super) fn template(definition: &Definition) -> Template {
         sources: Some(sources(definition, step)).filter(|sources| *sources != Sources::default()).map(Box::new),
         output: None,
     });
-    Template { definition: definition.clone(), spec: convert::spec(job), plan: plan.collect() }
-}
-
-/// What [`Template::pinned_sets`] will be if this template is applied now. Unknown names are left out.
-pub(super) fn pinned_sets(reading: &Reading, template: &Template) -> ApiResult<Vec<FilesDigest>> {
-    let digests = template.sets_to_pin().map(|set| {
-        let FilesRef::Name { name, version } = &set else { return Ok(set.digest()) };
-        let record: Option<NameRecord> = reading.record(&tables::files_name(reading.team(), name))?;
-        Ok(record.and_then(|record| Some(record.version(*version)?.digest)))
-    });
-    digests.filter_map(Result::transpose).collect()
+    Template { definition: definition.clone(), spec: convert::new_spec(job, version), plan: plan.collect() }
 }
 
 fn sources(definition: &Definition, step: &DefinitionStep) -> Sources {
@@ -57,7 +46,7 @@ fn sources(definition: &Definition, step: &DefinitionStep) -> Sources {
     }
 }
 
-fn spec_of(definition: &Definition, step: &DefinitionStep) -> JobSpec {
+fn spec_of(definition: &Definition, step: &DefinitionStep, version: u8) -> JobSpec {
     let mut job: JobRequest = step.job.clone().name(format!("{}/{}", definition.name, step.name));
     let tested = definition.steps.iter().flat_map(|other| &other.condition).map(|condition| &condition.step);
     let taken = definition.steps.iter().flat_map(|other| other.input_from.iter().chain(&other.tasks_from));
@@ -68,11 +57,12 @@ fn spec_of(definition: &Definition, step: &DefinitionStep) -> JobSpec {
     if step.indices().is_some() && job.function.is_some() && job.stdin.is_empty() {
         job = job.stdin(format!("\"{PLACEHOLDER}\"").as_str());
     }
-    convert::spec(job)
+    convert::new_spec(job, version)
 }
 
-/// Whether a new version replaces the instances of the stored one. `pinned` is what [`pinned_sets`] returns for it.
+/// Whether a new version replaces the instances of the stored one. `pinned` are the digests of its sets.
 pub(super) fn is_other_code(stored: &Template, new: &Template, pinned: &[FilesDigest]) -> bool {
     // The names in the stored job are replaced by digests, so it is built again for the comparison.
-    !template(&stored.definition).has_code_of(new) || stored.pinned_sets().ne(pinned.iter().copied())
+    let version = if stored.has_old_sandbox() { SANDBOXES_UNTRUSTED - 1 } else { SANDBOXES_UNTRUSTED };
+    !template(&stored.definition, version).has_code_of(new) || stored.pinned_sets().ne(pinned.iter().copied())
 }

@@ -8,9 +8,10 @@ use quorla_api::{
     limits::{DEFINITIONS_LISTED_MAX, DUE_TIMES_MAX, SHORT_NAME_BYTES_MAX},
 };
 use quorla_ledger::{
+    Ledger,
     definition::{DefinitionRecord, DefinitionRefusal, NoteRecord, RunOutcome, RunRecord},
     outcome::{Exit, Failure},
-    record::JobState,
+    record::{JobState, Pause},
 };
 
 use super::{calendar, refuse, warnings::DefinitionStatus};
@@ -56,17 +57,23 @@ impl DefinitionAnswers {
         let version = version.unwrap_or(record.version);
         let unknown = || DefinitionRefusal::VersionIsUnknown.to_error(attempt);
         let kept = reading.definition_version(name, version)?.ok_or_else(unknown)?;
+        let has_old_sandbox = kept.template.has_old_sandbox();
         let definition = kept.template.definition;
         let warnings = match version == record.version {
             true => self.definition_warnings(
                 &reading,
                 &definition,
-                DefinitionStatus { is_paused: record.paused.is_some(), next_due: record.next_due, owner: kept.by },
+                DefinitionStatus {
+                    is_paused: self.pause_of(&reading, &record)?.is_some(),
+                    next_due: record.next_due,
+                    owner: kept.by,
+                },
             )?,
             false => Vec::new(),
         };
         Ok(DefinitionReply::Info(Box::new(DefinitionView {
             declared_by: record.declared_by.clone(),
+            has_old_sandbox,
             summary: self.definition_summary(&reading, record)?,
             version,
             applied_ms: kept.at.0,
@@ -147,20 +154,31 @@ impl DefinitionAnswers {
             Some(NewestRun::Expired(outcome)) => (Some(expired_run(reading, &record.name, outcome).job), true),
             None => (None, false),
         };
+        let paused = self.pause_of(reading, &record)?;
+        let next_due_ms = record.next_due.filter(|_| paused.is_none()).map(|due| due.0);
         Ok(DefinitionSummary {
             kind: self.kind_of(reading, &record)?,
             name: record.name,
             version: record.version,
             on: record.on,
-            paused: record.paused.map(|pause| PauseView {
+            paused: paused.map(|pause| PauseView {
                 by: name_of(&self.ledger, pause.by),
                 by_name: known_name(&self.ledger, pause.by),
                 ..shown_pause(&pause)
             }),
-            next_due_ms: record.next_due.map(|due| due.0),
+            next_due_ms,
             last_run,
             last_run_is_expired,
         })
+    }
+
+    /// R213: the trigger of a revoked token is paused too.
+    fn pause_of(&self, reading: &Reading, record: &DefinitionRecord) -> ApiResult<Option<Pause>> {
+        if record.paused.is_some() || record.on.is_none() || !self.ledger.inspect(Ledger::has_revocations) {
+            return Ok(record.paused.clone());
+        }
+        let current = reading.definition_version(&record.name, record.version)?;
+        Ok(current.and_then(|current| self.ledger.inspect(|ledger| ledger.pause_by_revocation(current.by))))
     }
 
     /// Reads no version of an ordinary definition, because a list has hundreds of them.
@@ -224,6 +242,7 @@ fn expired_run(reading: &Reading, name: &str, outcome: &RunOutcome) -> RunSummar
         phase: None,
         step_of: None,
         due: None,
+        retried_by: outcome.run.retried_by,
         team: reading.team_name(reading.team()),
     };
     let RunOutcome { run, retry_of, version, cause, .. } = outcome;

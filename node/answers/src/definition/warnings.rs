@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use quorla_api::{
-    Definition, DefinitionStep, ErrorBody, ErrorCode, JobRequest, PLACEHOLDER, Restart, ResultTest, TeamId, Trigger,
-    When,
+    Definition, DefinitionStep, ErrorBody, ErrorCode, FilesRef, ImageName, JobRequest, PLACEHOLDER, Restart,
+    ResultTest, TeamId, Trigger, When,
 };
-use quorla_ledger::{Ledger, ids::Principal, service::Watched, units::Millis};
+use quorla_ledger::{Ledger, files::NameRecord, ids::Principal, service::Watched, tables, units::Millis};
 
 use crate::{
     definition::DefinitionAnswers, model::definition::model_warnings, notify::notify_warnings, reading::Reading,
@@ -35,6 +35,7 @@ impl DefinitionAnswers {
                 warnings.insert(format!("the secret {secret} is not set: quorla secret set {secret}"));
             }
         }
+        warnings.extend(missing_sets(reading, definition)?);
         if let Some(models) = &definition.models {
             warnings.extend(model_warnings(&self.ledger, &self.models, reading, models)?);
         }
@@ -49,6 +50,25 @@ impl DefinitionAnswers {
         warnings.extend(self.ledger.inspect(|ledger| of_cluster(ledger, reading.team(), definition, standing.owner)));
         Ok(warnings.into_iter().collect())
     }
+}
+
+/// The named images and file sets that don't exist. They may still be stored before a job needs them.
+fn missing_sets(reading: &Reading, definition: &Definition) -> ApiResult<Vec<String>> {
+    let mut missing = Vec::new();
+    for job in definition.jobs() {
+        let files = job.files.iter().map(|files| files.set.clone());
+        for set in files.chain(job.image.as_ref().map(|image| image.set())) {
+            let FilesRef::Name { name, version } = &set else { continue };
+            let record: Option<NameRecord> = reading.record(&tables::files_name(reading.team(), name))?;
+            if record.is_none_or(|record| record.version(*version).is_none()) {
+                missing.push(match ImageName::of_files_name(name) {
+                    Some(image) => format!("the image {} does not exist: quorla image list", image.as_str()),
+                    None => format!("the file set {set} does not exist: quorla file list"),
+                });
+            }
+        }
+    }
+    Ok(missing)
 }
 
 /// R176: refuses a new version whose runs would succeed without doing what it says. Stored versions only get the warning.

@@ -1,7 +1,7 @@
 //! Who may run a command inside a job (R127). The command gets the job's secrets, user and token, so it needs the rights of
 //! the person who chose the job's program. Calling a function, or starting the definition of another person, is not enough.
 
-use quorla_api::{ErrorBody, ErrorCode, JobId, Network, TokenRole, words::who};
+use quorla_api::{ErrorBody, ErrorCode, JobId, TokenRole, words::who};
 use quorla_ledger::{ids::Principal, record::JobRecord};
 use quorla_node_http::front::Caller;
 use quorla_node_network::endpoint::{ClientCredential, JobPeer, SandboxOccupant};
@@ -62,8 +62,7 @@ fn reaches_no_more(reading: &Reading, step: JobId, own: JobId) -> ApiResult<bool
     // Only a job that has ended lacks its specification, and no command enters that or comes from it.
     let Some((step, own)) = reading.spec_of(step)?.zip(reading.spec_of(own)?) else { return Ok(true) };
     let [step, own] = [step.program.options, own.program.options];
-    let is_within = step.network != Network::Host && step.hosts.iter().all(|host| host.is_within(&own.hosts));
-    Ok(own.network != Network::Cluster || is_within)
+    Ok(own.reaches_all_of(step.network, &step.hosts))
 }
 
 /// Who has submitted the job, or the script whose step it is, or has applied its definition; or why that gives no rights.

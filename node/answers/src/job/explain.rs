@@ -413,7 +413,7 @@ pub(crate) fn rejected(ledger: &Ledger, node: &NodeView<'_>, rejection: &Rejecti
         Rejection::OtherCode => plain(RejectionReason::LabelDiffers, OTHER_CODE.into()),
         Rejection::TeamsAreNotSeparated => plain(
             RejectionReason::LabelDiffers,
-            "it can neither give each team a user nor make a sandbox, so it takes only jobs of the team default".into(),
+            "it can't keep teams apart, so it takes only jobs of the team default; quorla doctor there says why".into(),
         ),
         Rejection::TeamIsBound { constraint } => NodeRejection {
             constraint: Some(constraint.clone()),

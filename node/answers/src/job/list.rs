@@ -210,7 +210,8 @@ impl JobPageSelector<'_> {
         let on_node = self.node.is_none_or(|node| view::last_node(record) == Some(node));
         let is_step = self.query.array.is_none() && record.parent().is_some();
         on_node
-            && self.is_of_kind(record.demand.function(), is_step)
+            // The run of a trial does not count as a call of its function.
+            && self.is_of_kind(record.demand.function().filter(|_| record.trial_of().is_none()), is_step)
             && self.fits(view::state(&record.state), &record.queue, &record.name)
     }
 

@@ -1,7 +1,8 @@
 //! Agents over HTTP.
 
 use quorla_api::{
-    ChangeState, FunctionKey, KeyPage, KeyReply, KeyRequest, KeyView, KeysQuery, ReadLevel, Reply, Request, StateView,
+    ChangeState, FunctionKey, JobId, KeyPage, KeyReply, KeyRequest, KeyView, KeysQuery, ReadLevel, Reply, Request,
+    StateView,
 };
 use quorla_node_http::{
     ask,
@@ -81,11 +82,22 @@ impl AgentAt {
     }
 }
 
+/// The agent's queue, and paging for its calls.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CallsQuery {
+    /// The queue of its calls. Default: `default` if that has the agent, or else the only one that has it.
+    queue: Option<String>,
+    /// Only calls before this one: the last of the previous page.
+    before: Option<JobId>,
+}
+
 async fn show(
     asked: RequestContext,
-    (agent, Query(query)): (AgentAt, Query<QueueQuery>),
+    (agent, Query(query)): (AgentAt, Query<CallsQuery>),
 ) -> Answer<Found<Box<KeyView>>> {
-    let request = KeyRequest::Info { of: agent.within(query.queue), read: ReadLevel::Linearizable };
+    let request =
+        KeyRequest::Info { of: agent.within(query.queue), read: ReadLevel::Linearizable, before: query.before };
     match ask!(asked, Request::Key(request), Reply::Key) {
         KeyReply::Info(view) => Ok(Found(view)),
         _ => Err(Problem::unexpected()),
@@ -118,6 +130,8 @@ struct Change {
     /// The version that the next call begins with. With null, it begins without a state; if it already has none, its
     /// earlier versions are removed.
     to: Option<u64>,
+    /// Refuse unless this is the newest version of the state.
+    if_version: Option<u64>,
 }
 
 async fn change(
@@ -125,7 +139,8 @@ async fn change(
     (agent, Query(query), Json(change), Key(idempotency_key)): (AgentAt, Query<QueueQuery>, Json<Change>, Key),
 ) -> Answer<Found<Box<KeyView>>> {
     let request_id = asked.front().draw_request();
-    let change = ChangeState { request_id, of: agent.within(query.queue), to: change.to, idempotency_key };
+    let Change { to, if_version } = change;
+    let change = ChangeState { request_id, of: agent.within(query.queue), to, idempotency_key, if_version };
     match ask!(asked, Request::Key(KeyRequest::Change(change)), Reply::Key) {
         KeyReply::Info(view) => Ok(Found(view)),
         _ => Err(Problem::unexpected()),

@@ -22,6 +22,8 @@ pub(super) struct CallingJob {
     pub(super) team: TeamId,
     /// Tasks, sessions, instances and jobs that must not run twice can't begin again, so they make plain calls.
     pub(super) has_steps: bool,
+    /// R232: its key, or else the job with its retries, which get its recorded answers.
+    pub(super) owner: String,
 }
 
 /// The attempt whose token the caller has presented.
@@ -63,7 +65,9 @@ impl ModelAnswers {
             }
             let begins_again =
                 record.restart() == Restart::OnFailure && record.session().is_none() && record.instance().is_none();
-            Ok(CallingJob { requester, team: record.team(), has_steps: attempt.job.is_plain() && begins_again })
+            let owner =
+                record.key().map_or_else(|| format!("job {}", record.step_list()), |key| format!("key {}", key.name));
+            Ok(CallingJob { requester, team: record.team(), has_steps: attempt.job.is_plain() && begins_again, owner })
         })
     }
 

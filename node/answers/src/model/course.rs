@@ -5,7 +5,8 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex},
+    convert::Infallible,
+    sync::{Arc, Mutex, atomic::AtomicBool},
     time::Duration,
 };
 
@@ -15,7 +16,7 @@ use quorla_api::{
     ReadLevel, backoff::ExponentialBackoff,
 };
 use quorla_ledger::{command::StepTerms, step::Requester};
-use quorla_models::{Answer, ModelError, Prompt};
+use quorla_models::{Answer, ItemSource, ModelError, Prompt};
 use quorla_node_base::metrics;
 use quorla_node_http::openai::model_error;
 use tokio::time::{Instant, sleep};
@@ -28,6 +29,7 @@ use super::{
     open::OpenRequest,
     record::Recorder,
     repeats::Series,
+    trial,
     workers::{Claim, ModelCall},
 };
 use crate::{
@@ -44,6 +46,10 @@ const RETRY_WITHIN: Duration = Duration::from_secs(2);
 const RETRY_WITHIN_MAX: Duration = Duration::from_secs(10);
 /// Most jobs get their turn at once. Only the others are watched for an end in the queue.
 const TURN_WITHIN: Duration = Duration::from_millis(250);
+/// Proxies and load balancers cut a connection that is silent, often after a minute.
+const COMMENT_EVERY: Duration = Duration::from_secs(5);
+/// Until a provider is asked, a stream begins only after this time, so that the refusal of a budget keeps its status.
+const SILENCE_MAX: Duration = Duration::from_secs(20);
 const DISCONNECTED: &str = "its caller has disconnected";
 
 type ModelResult<T> = Result<T, ModelError>;
@@ -83,6 +89,7 @@ pub(super) async fn run(
     body: Vec<u8>,
 ) {
     let endpoint = asked.endpoint;
+    let erasures = answers.ledger.inspect(|ledger| ledger.meta().erasures.round);
     let mut course = match ModelExchange::admit(&answers, &request, scope, asked, body).await {
         Ok(course) => course,
         Err(error) => return write_error(&request, endpoint, ModelHead::default(), &error),
@@ -93,7 +100,8 @@ pub(super) async fn run(
     metrics::count_model_request(course.prompt.name(), team, course.replayed, answer.as_ref().err());
     match answer {
         Ok(answer) => {
-            answers.models.items.remember(course.scope.team, &course.prompt, &answer);
+            let source = ItemSource { job: course.job, erasures };
+            answers.models.items.remember(course.scope.team, source, &course.prompt, &answer);
             let head = ModelHead { status: 200, is_stream: course.prompt.is_stream(), ..head };
             request.write(head, &answer.rest_for(&course.prompt), true);
         }
@@ -110,6 +118,7 @@ impl<'a> ModelExchange<'a> {
         body: Vec<u8>,
     ) -> ModelResult<Self> {
         let arrived = Instant::now();
+        let body = trial::body_for(&answers.ledger, scope, asked.attempt, body).await?;
         let mut prompt = Prompt::read(asked.endpoint, &body)?;
         prompt.headers = asked.headers;
         prompt.headers.retain(|name, _| asked.endpoint.headers().contains(&name.as_str()));
@@ -259,6 +268,7 @@ impl<'a> ModelExchange<'a> {
         let ended = tokio::select! {
             ended = self.end_of(job) => ended?,
             () = self.request.presence.gone(self.grace()) => return Err(cancelled(DISCONNECTED)),
+            never = self.keep_alive(job, true, || false) => match never {},
         };
         self.recorder.replay(&self.answers.files, &ended).await.map_err(model_error)
     }
@@ -266,7 +276,7 @@ impl<'a> ModelExchange<'a> {
     async fn ask_providers(&mut self, job: JobId, claim: Claim) -> ModelResult<Answer> {
         self.job = Some(job);
         let mut call = self.turn(job, claim).await?;
-        let resolved = self.answers.models.items.resolve(self.scope.team, &mut self.prompt);
+        let resolved = self.resolve_items().await;
         let tries = Tries {
             answers: self.answers,
             request: self.request,
@@ -274,30 +284,71 @@ impl<'a> ModelExchange<'a> {
             job,
             fence: call.fence,
             for_job: self.calling.as_ref().filter(|_| self.series.is_none()).map(|calling| calling.requester.job),
+            team: self.scope.team,
+            owner: self.owner(),
             arrived: self.arrived,
+            has_events: AtomicBool::default(),
             unsettled: Mutex::default(),
             lineage: self.trace.unwrap_or_else(|| Lineage::of_root(job)).below(job),
             span: Mutex::default(),
+            failed: Mutex::default(),
         };
         let asked = async {
             resolved?;
             self.answers.models.catalog.providers.answer(&self.prompt, &self.providers, &tries).await
         };
-        // R91: if either of the other two branches wins, the first is dropped, which closes the connection to the
-        // provider.
+        // R91: if another branch wins, the first is dropped, which closes the connection to the provider.
         let ended = tokio::select! {
             answer = asked => Ok(answer),
             () = call.stopped() => Err(self.stopped()),
             () = self.abandoned() => Err(self.cancel(job).await),
+            never = self.keep_alive(job, false, || tries.is_asking()) => match never {},
         };
+        call.progress = tries.earlier_failures().filter(|_| matches!(ended, Ok(Ok(_))));
         tries.close().await;
-        let answer = ended?;
+        let mut answer = ended?;
+        if let Err(error) = &mut answer {
+            error.is_in_stream = self.request.has_begun();
+        }
         let end = match &answer {
             Ok(answer) => self.recorder.answered(&self.answers.files, &call, answer, self.series.is_some()).await,
             Err(error) => self.recorder.failed(error),
         };
         call.end(end).await;
         answer
+    }
+
+    /// R217: once an erasure has begun, an item is used only while its job is kept. Until then, it may outlast that job's retention.
+    async fn resolve_items(&mut self) -> ModelResult<()> {
+        let answers = self.answers;
+        let erasures = answers.ledger.inspect(|ledger| ledger.meta().erasures);
+        let reading = answers.ledger.read(self.scope, ATTEMPT, ReadLevel::Stale).await.map_err(model_error)?;
+        let is_erased = |source: ItemSource| {
+            (erasures.removing > 0 || erasures.round != source.erasures)
+                && source.job.is_none_or(|job| !matches!(reading.job(job), Ok(Some(_))))
+        };
+        answers.models.items.resolve(self.scope.team, &mut self.prompt, is_erased)
+    }
+
+    /// R233: sends comments to a caller that waits for a stream. They are no content, so fallbacks stay possible.
+    async fn keep_alive(&self, job: JobId, replayed: bool, is_asking: impl Fn() -> bool) -> Infallible {
+        if !self.prompt.is_stream() {
+            return std::future::pending().await;
+        }
+        let head = ModelHead { status: 200, is_stream: true, job: Some(job), replayed, ..ModelHead::default() };
+        loop {
+            sleep(COMMENT_EVERY).await;
+            if is_asking() || self.arrived.elapsed() >= SILENCE_MAX {
+                // After an empty line, OpenAI's client for Go before 3.43 reads an event without data, and fails.
+                self.request.write(head, b": waiting\n", false);
+            }
+        }
+    }
+
+    /// Who owns the containers that the request gets: the calling job, or else the token.
+    fn owner(&self) -> String {
+        let of_token = || format!("token {}", blake3::Hash::from_bytes(self.scope.principal.0));
+        self.calling.as_ref().map_or_else(of_token, |calling| calling.owner.clone())
     }
 
     /// Waits until the limits of its queue let the job start.
@@ -311,6 +362,7 @@ impl<'a> ModelExchange<'a> {
             call = claim.call() => return Ok(call),
             ended = ended => ended?,
             () = self.abandoned() => return Err(self.cancel(job).await),
+            never = self.keep_alive(job, false, || false) => match never {},
         };
         let reason = ended.reason.unwrap_or_else(|| ended.state.as_str().to_owned());
         Err(match ended.state {
@@ -367,14 +419,17 @@ fn cancelled(reason: &str) -> ModelError {
     ModelError::new(409, "cancelled", format!("the request was cancelled: {reason}"))
 }
 
-/// R91: a stream that has begun ends with the error.
+/// R91: a stream that has begun ends with the error. R233: so does its replay.
 fn write_error(request: &OpenRequest, endpoint: ModelEndpoint, head: ModelHead, error: &ModelError) {
-    let text = if request.has_begun() { error.event(endpoint) } else { error.body(endpoint) };
+    if request.has_begun() || error.is_in_stream {
+        let head = ModelHead { status: 200, is_stream: true, ..head };
+        return request.write(head, error.event(endpoint).as_bytes(), true);
+    }
     let head = ModelHead {
         status: error.status,
         should_retry: error.should_retry,
         retry_after_ms: error.retry_after_ms,
         ..head
     };
-    request.write(head, text.as_bytes(), true);
+    request.write(head, error.body(endpoint).as_bytes(), true);
 }

@@ -40,15 +40,22 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn list(asked: RequestContext, (): ()) -> Answer<Found<ModelList>> {
-    match ask!(asked, Request::Model(ModelRequest::List { with_health: true }), Reply::Model) {
+    let request = ModelRequest::List { with_health: true, read: ReadLevel::Linearizable };
+    match ask!(asked, Request::Model(request), Reply::Model) {
         ModelReply::List(list) => Ok(Found(list)),
         _ => Err(Problem::unexpected()),
     }
 }
 
 impl ModelAnswers {
-    pub(super) async fn list_models(&self, attempt: &str, scope: Scope, with_health: bool) -> ApiResult<ModelList> {
-        let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
+    pub(super) async fn list_models(
+        &self,
+        attempt: &str,
+        scope: Scope,
+        with_health: bool,
+        read: ReadLevel,
+    ) -> ApiResult<ModelList> {
+        let reading = self.ledger.read(scope, attempt, read).await?;
         let applied = current_models(&self.models.catalog, &reading)?;
         let models = &applied.models;
         let team = team_name(&self.ledger, scope.team).unwrap_or_else(|| DEFAULT_TEAM.to_owned());

@@ -14,7 +14,7 @@ use quorla_actors::{
     workers::{OpenError, Opening, SessionOrder, WorkerSession, Workers},
 };
 use quorla_api::{
-    CallEnd, CallOutcome, JobFailure, JobId, MODEL_FUNCTION, Payload, ReadLevel, Saved, TeamId,
+    CallEnd, CallOutcome, JobFailure, JobId, MODEL_FUNCTION, Payload, Progress, ReadLevel, Saved, TeamId,
     limits::{FUNCTION_LABEL_PREFIX, SLOTS_MAX, WORK_MS_MAX},
 };
 use quorla_ledger::{command::Command, ids::Fence};
@@ -46,6 +46,8 @@ pub(super) struct ModelCall {
     pub(super) fence: Fence,
     /// The most bytes of an answer that the ledger keeps itself.
     pub(super) result_bytes_max: usize,
+    /// What the ledger keeps beside its end.
+    pub(super) progress: Option<Box<Progress>>,
     since: Instant,
     stop: oneshot::Receiver<()>,
     /// `None` once the end is reported.
@@ -131,8 +133,16 @@ impl WorkerPool {
         let result_bytes_max = start.work.value_limits.unwrap_or_default().result_beside(0);
         let (stopper, stop) = oneshot::channel();
         let session = Some(Arc::clone(session));
-        let call =
-            ModelCall { job, fence, result_bytes_max, since: Instant::now(), stop, session, tasks: self.tasks.clone() };
+        let call = ModelCall {
+            job,
+            fence,
+            result_bytes_max,
+            progress: None,
+            since: Instant::now(),
+            stop,
+            session,
+            tasks: self.tasks.clone(),
+        };
         let claim = lock(&self.claims).remove(&job);
         drop(claim.map(|claim| claim.send(call)));
         stopper
@@ -175,6 +185,7 @@ impl ModelCall {
     fn report(&mut self, end: End) -> Option<tokio::task::JoinHandle<bool>> {
         let session = self.session.take()?;
         let with = |outcome| CallEnd {
+            progress: self.progress.clone(),
             wall_ms: millis(self.since.elapsed()),
             ..CallEnd::new(self.job, self.fence.0, outcome)
         };

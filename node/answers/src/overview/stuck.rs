@@ -12,7 +12,7 @@ use std::{
 
 use quorla_api::{
     JobId, JobState, JobView, PauseView, RejectionReason, RunStepState, Stuck, StuckGroup, StuckReason, TeamId,
-    limits::{QUEUES_LISTED_MAX, STUCK_GROUPS_MAX},
+    limits::{QUEUES_LISTED_MAX, STUCK_GROUPS_MAX, STUCK_JOBS_LISTED_MAX},
 };
 use quorla_ledger::{Ledger, record, stuck::UnplaceableLine};
 use tokio::time::Instant;
@@ -83,6 +83,26 @@ impl OverviewAnswers {
         let more = is_cut || has_more_hung || has_more_undos || groups.len() > STUCK_GROUPS_MAX;
         groups.truncate(STUCK_GROUPS_MAX);
         Ok(Stuck { groups, more, now_ms: self.ledger.time().0 })
+    }
+
+    /// The jobs that [`Self::stuck`] counts in one group with this one.
+    pub(super) fn stuck_like(&self, reading: &Reading, job: JobId) -> ApiResult<Vec<JobId>> {
+        let live = self.ledger.inspect(|ledger| {
+            let queue = ledger.queue_of(job).filter(|queue| reading.scope().sees(queue.team))?;
+            let paused = || ledger.paused_jobs().filter(move |(other, _)| *other == queue).map(|(_, id)| id);
+            if paused().any(|id| id == job) {
+                return Some(paused().take(STUCK_JOBS_LISTED_MAX).collect::<Vec<JobId>>());
+            }
+            let lines =
+                ledger.unplaceable_lines().filter(|line| line.demand.team == queue.team && line.queue == queue.name);
+            let lines: Vec<_> =
+                lines.take(LINES_MAX).map(|line| (unplaceable(reading, ledger, &line).why, line)).collect();
+            let (own, _) = lines.iter().find(|(_, line)| line.members().any(|id| id == job))?;
+            let alike = lines.iter().filter(|(why, _)| why == own).flat_map(|(_, line)| line.members());
+            let alike: Vec<JobId> = alike.take(STUCK_JOBS_LISTED_MAX).collect();
+            Some(alike)
+        });
+        live.map_or_else(|| undos::failed_like(reading, job), Ok)
     }
 
     fn in_paused_queues(&self, reading: &Reading) -> Vec<StuckGroup> {

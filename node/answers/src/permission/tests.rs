@@ -22,6 +22,9 @@ const MORE: &str = r#"
 {"Queue":{"Share":{"request_id":"$ID","queue":"q"}}}
 {"Queue":{"Retain":{"request_id":"$ID","queue":"q"}}}
 {"Erasure":"List"}
+{"Trial":"Advance"}
+{"Trial":{"Start":{"job_id":"$ID","plan":{}}}}
+{"Trial":{"Report":{"job":"$ID","read":"stale"}}}
 {"Erasure":{"Info":"$ID"}}
 {"Erasure":{"Erase":{"request_id":"$ID","target":{"Jobs":[]},"dry_run":true}}}
 {"Erasure":{"Erase":{"request_id":"$ID","target":{"Forget":{}},"dry_run":true}}}
@@ -100,6 +103,8 @@ const MORE: &str = r#"
 {"Search":{"pattern":{"text":"a","regex":false,"ignore_case":false},"parts":[],"jobs":{"states":[],"labels":{},"order":"newest","read":"stale"}}}
 {"Audit":"Start"}
 "FinishUpgrade"
+{"Login":"Close"}
+{"Overview":{"StuckLike":{"job":"$ID","read":"stale"}}}
 {"Overview":{"Questions":"stale"}}
 {"Overview":{"Activity":{"by_queue":true}}}
 {"Terminal":{"List":"stale"}}
@@ -118,7 +123,7 @@ pub(crate) const ROLES: [TokenRole; 6] =
 
 /// The roles that are permitted, and the operations.
 const PERMITTED: &[(&str, &str)] = &[
-    ("admin operator client worker viewer node", "hello trust"),
+    ("admin operator client worker viewer node", "hello trust change_login"),
     (
         "admin operator client worker viewer",
         "wait_files_info read_file_list read_file_times read_pieces list_files read_file files_name list_files_names \
@@ -157,6 +162,8 @@ const PERMITTED: &[(&str, &str)] = &[
     ("admin operator client worker viewer", "list_services service_info service_endpoints list_service_requests"),
     ("admin operator client worker", "sign_job_url job_url_questions"),
     ("admin operator client worker", "wait_open_exec wait_exec"),
+    ("admin operator client worker", "start_trial wait_trial"),
+    ("admin operator client worker viewer", "trial_report"),
     ("admin operator client worker", "scale_service restart_service move_jobs"),
     ("admin operator client worker viewer", "report_costs list_budgets"),
     ("admin operator client worker", "spend"),
@@ -231,6 +238,7 @@ fn the_table_is_tested_with_every_role_and_every_nested_request() {
         ("Archive(", variants::<quorla_api::ArchiveRequest>()),
         ("Erasure(", variants::<quorla_api::ErasureRequest>()),
         ("Step(", variants::<StepRequest>()),
+        ("Trial(", variants::<quorla_api::TrialRequest>()),
         ("Key(", variants::<KeyRequest>()),
         ("Function(", variants::<quorla_api::FunctionRequest>()),
         ("Worker(", variants::<WorkerRequest>()),

@@ -264,7 +264,8 @@ fn every_route() -> Vec<(String, String, &'static Value)> {
         let asked = asked.collect::<Vec<_>>().join("/");
         methods.as_object().unwrap().iter().map(move |(method, route)| (method.clone(), asked.clone(), route))
     });
-    routes.collect()
+    // The routes for models have the errors of their formats, and tests with the clients of those.
+    routes.filter(|(_, _, route)| route.get("x-format").is_none()).collect()
 }
 
 /// The path and the body of the example in the documentation of a route.

@@ -1,10 +1,10 @@
-//! What the token of a job with a list of hosts, or with the network `cluster`, may name (R79): only the secrets, named sets,
+//! What the token of a job that has asked for a sandbox, or has a list of hosts, may name (R79): only the secrets, named sets,
 //! functions and receiver of notifications that the job was given.
 //!
 //! A digest needs no permission, because only the job's own sets tell it one.
 
 use quorla_api::{
-    ErrorBody, ErrorCode, FilesRef, FilesRequest, ImageRef, JobId, JobRequest, Network, ReadLevel, Request, StepRequest,
+    ErrorBody, ErrorCode, FilesRef, FilesRequest, ImageRef, JobId, JobRequest, ReadLevel, Request, StepRequest,
 };
 use quorla_ledger::{files::NameRecord, spec::JobSpec};
 
@@ -45,7 +45,7 @@ pub(super) async fn check(ledger: &LedgerHandle, scope: Scope, own: JobId, reque
 
 fn check_all(reading: &Reading, spec: &JobSpec, named: &[Named<'_>], attempt: &str) -> ApiResult<Vec<JobId>> {
     let mut savers = Vec::new();
-    if spec.program.options.network != Network::Cluster {
+    if !spec.program.options.has_limited_token() {
         return Ok(savers);
     }
     for named in named.iter().filter(|named| !named.is_given(reading, spec)) {
@@ -65,7 +65,7 @@ fn check_all(reading: &Reading, spec: &JobSpec, named: &[Named<'_>], attempt: &s
             ),
             Named::JobsOfKey => ("other jobs to replace".to_owned(), "Leave out --replace and --debounce.".to_owned()),
         };
-        let message = format!("{attempt}: this job has a limited network, and was not given {what}");
+        let message = format!("{attempt}: this job in a sandbox was not given {what}");
         return Err(ErrorBody::new(ErrorCode::Denied, message).hint(hint));
     }
     Ok(savers)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorla_api::{
-    DefinitionChange, ErrorBody, ErrorCode, GatewayView, LoggedRequest, Route, TokenRole, TrafficMinute,
+    DefinitionChange, ErrorBody, ErrorCode, GatewayView, LoggedRequest, Route, TokenRole, TrafficGap, TrafficMinute,
     limits::SERVICE_REQUESTS_KEPT,
 };
 use quorla_gateway::{MINUTES_KEPT, Minute};
@@ -14,6 +14,7 @@ use quorla_node_network::inspection::GatewayReport;
 use crate::{handle::LedgerHandle, reading::Reading, result::ApiResult, scope::Scope};
 
 const MINUTE_MS: u64 = 60_000;
+const GAPS_MAX: usize = 10;
 
 /// The gateways that have answered, and the sums of their counts.
 pub(super) struct Gateways {
@@ -28,25 +29,37 @@ impl Gateways {
         let mut sums: BTreeMap<u64, Minute> = BTreeMap::new();
         let minutes = reports.values().flat_map(|report| &report.minutes);
         for minute in minutes.filter(|one| one.number + MINUTES_KEPT > now) {
-            let sum = sums.entry(minute.number).or_default();
-            sum.succeeded += minute.succeeded;
-            sum.refused += minute.refused;
-            sum.failed += minute.failed;
-            sum.latencies.add(&minute.latencies);
+            sums.entry(minute.number).or_default().add(minute);
         }
         let shown = |(number, sum): (u64, Minute)| TrafficMinute {
             start_ms: number * MINUTE_MS,
             succeeded: sum.succeeded,
             refused: sum.refused,
             failed: sum.failed,
-            p50_us: sum.latencies.percentile_us(50),
-            p99_us: sum.latencies.percentile_us(99),
+            p50_us: sum.percentile_us(50),
+            p99_us: sum.percentile_us(99),
         };
         let address = |(node, report): (&String, &GatewayReport)| {
             Some(GatewayView { node: node.clone(), url: report.url.clone()? })
         };
         Self { addresses: reports.iter().filter_map(address).collect(), traffic: sums.into_iter().map(shown).collect() }
     }
+}
+
+/// R227: the gateways that have not counted all of the last hour. `created_ms` is when the service was first applied, if known.
+pub(super) fn traffic_gaps(
+    ledger: &LedgerHandle,
+    reports: &BTreeMap<String, GatewayReport>,
+    created_ms: Option<u64>,
+) -> Vec<TrafficGap> {
+    let from_ms = SystemClock.wall_ms().saturating_sub(MINUTES_KEPT * MINUTE_MS).max(created_ms.unwrap_or(0));
+    let nodes: Vec<String> = ledger.inspect(|ledger| ledger.nodes().map(|node| node.record().name.clone()).collect());
+    let gap = |node: String| match reports.get(&node) {
+        None => Some(TrafficGap { node, until_ms: None }),
+        Some(report) if report.started_ms > Some(from_ms) => Some(TrafficGap { node, until_ms: report.started_ms }),
+        Some(_) => None,
+    };
+    nodes.into_iter().filter_map(gap).take(GAPS_MAX).collect()
 }
 
 /// The latest requests of all gateways together, the oldest first. `reports` are by the name of the node.

@@ -37,6 +37,7 @@ pub(super) struct PartialSummary {
 pub(super) struct ServiceSnapshot {
     pub(super) standing: PartialSummary,
     pub(super) good_version: Option<u32>,
+    pub(super) rollback_version: Option<u32>,
     pub(super) why: String,
     pub(super) instances: Vec<InstanceView>,
     pub(super) endpoints: Vec<InstanceAddress>,
@@ -87,6 +88,7 @@ impl ServiceSnapshot {
         Self {
             standing: PartialSummary::of(service, now),
             good_version: record.good.as_ref().map(|good| good.version),
+            rollback_version: record.rollback_version().filter(|_| !record.is_rolling_back()),
             why: service.why(),
             versions: service.versions(&service.keeping()),
             instances,
@@ -147,8 +149,9 @@ impl ServiceAnswers {
             None => Default::default(),
         };
         let shown = self.views.show_record(reading, &record)?;
-        let why = why
-            .unwrap_or_else(|| format!("{}: {}", shown.name, shown.reason.unwrap_or_else(|| shown.state.to_string())));
+        // Until the instance is stopped, only its record has the reason.
+        let reason = shown.reason.or_else(|| record.cancel_reason.clone()).unwrap_or_else(|| shown.state.to_string());
+        let why = why.unwrap_or_else(|| format!("{}: {reason}", shown.name));
         Ok(InstanceFailure { job, why, last_lines: [last_lines(&tails.stdout), last_lines(&tails.stderr)].concat() })
     }
 

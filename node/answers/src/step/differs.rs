@@ -55,7 +55,7 @@ fn differences(was: &JobSpec, is: &JobSpec, is_json: bool) -> Vec<String> {
     let image =
         |program: &Program| program.options.image.as_ref().and_then(|image| image.name()).map(ToString::to_string);
     let sandbox = |program: &Program| if program.options.sandbox { "on" } else { "off" };
-    let network = |program: &Program| program.options.network.text(&program.options.hosts);
+    let network = |program: &Program| program.options.network_in_effect().text(&program.options.hosts);
     let filter = |program: &Program| if program.options.is_filtered() { "on" } else { "off" };
     let sets = |program: &Program| ProgramOptions { image: None, ..program.options.clone() }.sets().collect::<Vec<_>>();
     let has_files = sets(old) != sets(new) || old.options.save != new.options.save;

@@ -29,6 +29,7 @@ use serde::Deserialize;
 use crate::{
     handle::LedgerHandle,
     job_at::JobAt,
+    people::name_of,
     reading::Reading,
     refuse,
     result::{ApiResult, IndexedResult},
@@ -75,11 +76,41 @@ pub(crate) async fn answer_question(
         match ledger.propose(attempt, &command).await? {
             reply::Reply::Answered => Ok(QuestionAnswered { job_id: job, answer }),
             reply::Reply::Refused(Refusal::JobAsksNothing) if open.len() > 1 => Err(several(attempt, job, &open)),
+            reply::Reply::Refused(refusal @ Refusal::JobHasEnded(_)) => {
+                Err(too_late(ledger, scope, attempt, caller, asked.id).await.unwrap_or_else(|| {
+                    refusal
+                        .to_error(attempt)
+                        .hint("It needs no answer any more. `quorla job info` shows how it has ended.")
+                }))
+            }
             reply::Reply::Refused(refusal) => Err(refusal.to_error(attempt)),
             _ => Err(refuse::unexpected(attempt)),
         }
     };
     ledger.visible_after(attempt, change).await
+}
+
+/// The refusal of a second answer, which says who gave the first. `None` if the job has ended without an answer.
+async fn too_late(
+    ledger: &LedgerHandle,
+    scope: Scope,
+    attempt: &str,
+    caller: &Caller,
+    job: JobId,
+) -> Option<ErrorBody> {
+    let reading = ledger.read(scope, attempt, ReadLevel::Linearizable).await.ok()?;
+    let record = reading.job(job).ok()??;
+    let question = record.question()?;
+    let answer = question.answer.as_ref()?;
+    // A freely written answer may be long, and the holder of a signed URL is not told the names of people.
+    let text = if question.answers.contains(&answer.text) { format!(" with {:?}", answer.text) } else { String::new() };
+    let by = match answer.by {
+        None => ", by its default".to_owned(),
+        Some(_) if matches!(caller.peer.shown, ClientCredential::JobUrl(_)) => String::new(),
+        Some(by) => format!(", by {}", quorla_api::words::who(&name_of(ledger, by))),
+    };
+    let error = ErrorBody::new(ErrorCode::JobHasEnded, format!("{attempt}: it was answered already{text}{by}"));
+    Some(error.hint("The first answer counts, and yours has changed nothing."))
 }
 
 /// The last continuation of a job, and the open questions below it. If `wakes`, its sleeps count too, and come first.

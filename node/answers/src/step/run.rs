@@ -15,6 +15,7 @@ use quorla_ledger::{
 };
 
 use super::{
+    calls::{self, Replayed},
     identity::{input, terms},
     spec::InheritanceSource,
     stop::Comparison,
@@ -37,6 +38,8 @@ const PLACED_WITHIN_MS: u64 = 200;
 enum StepDecision {
     /// The job of the step.
     Job(JobId),
+    /// The job of a step in a trial, which has the outcome of the recorded one.
+    Copied(JobId),
     /// It must be requested again when this job has ended.
     After(JobId),
     /// The program must run it.
@@ -85,7 +88,7 @@ impl StepAnswers {
         let (applied_index, requested) = self.request_step(scope, attempt, asked).await?;
         let timeout_ms = timeout_ms.min(STEP_WAIT_MS_MAX);
         let job = match requested {
-            StepDecision::Job(job) => job,
+            StepDecision::Job(job) | StepDecision::Copied(job) => job,
             StepDecision::After(job) => return self.wait_first(scope, attempt, job, applied_index, timeout_ms).await,
             StepDecision::Unknown => return Err(refuse::unexpected(attempt)),
         };
@@ -125,7 +128,7 @@ impl StepAnswers {
         let (step, run) = match requested {
             StepDecision::Unknown => (None, None),
             StepDecision::Job(job) if job == step_id && !is_changed => (Some(job), None),
-            StepDecision::Job(job) => {
+            StepDecision::Job(job) | StepDecision::Copied(job) => {
                 let (_, run) = self.follow_step(scope, attempt, job, applied_index, 0).await?;
                 // R62: only an announced step has not ended.
                 (Some(job), Some(StepRun { replayed: job != step_id, ..run }).filter(|run| !run.must_wait))
@@ -138,6 +141,26 @@ impl StepAnswers {
     }
 
     async fn request_step(&self, scope: Scope, attempt: &str, asked: RequestStep) -> IndexedResult<StepDecision> {
+        if calls::is_trial_run(&self.ledger, attempt, asked.requester.job).await? && !calls::is_of_library(&asked.name)
+        {
+            return Box::pin(self.copy_step(scope, attempt, asked)).await;
+        }
+        self.propose_step(scope, attempt, asked).await
+    }
+
+    /// R235: for a run of a trial.
+    async fn copy_step(&self, scope: Scope, attempt: &str, asked: RequestStep) -> IndexedResult<StepDecision> {
+        let run = asked.requester.job;
+        let reading = self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
+        let Replayed { step, is_new } = self.ledger.look(move || calls::replay(&reading, "run a step", asked)).await?;
+        let (applied_index, decision) = self.propose_step(scope, attempt, step).await?;
+        if is_new {
+            calls::end_run(&self.ledger, scope, attempt, run).await?;
+        }
+        Ok((applied_index, if let StepDecision::Job(job) = decision { StepDecision::Copied(job) } else { decision }))
+    }
+
+    async fn propose_step(&self, scope: Scope, attempt: &str, asked: RequestStep) -> IndexedResult<StepDecision> {
         let comparison = Comparison { ledger: &self.ledger, scope, attempt, requester: asked.requester };
         if let Some(next) = effect_of(&asked)
             && let Some(stop) = Box::pin(comparison.stop_before_step(&next, asked.count)).await?

@@ -1,11 +1,13 @@
 //! Completes what a program leaves out of a step: a command runs in the directory of the job that requests it, as its user,
-//! with its variables, secrets, constraints and sandbox.
+//! with its variables, secrets, constraints and sandbox. One that asks for a sandbox gets only what it names (R207).
 
 use quorla_api::{
-    Constraint, ErrorBody, ErrorCode, FilesFrom, JobId, JobRequest, Network, Payload, ReadLevel, as_json,
+    Constraint, ErrorBody, ErrorCode, FilesFrom, Isolation, JobId, JobRequest, Network, Payload, ReadLevel, as_json,
     limits::IMAGES_LABEL,
 };
-use quorla_ledger::{command::Undo, ids::NodeId, limits::RESERVED_LABEL_PREFIX, record::JobRecord, spec::JobSpec};
+use quorla_ledger::{
+    Ledger, command::Undo, ids::NodeId, limits::RESERVED_LABEL_PREFIX, record::JobRecord, spec::JobSpec,
+};
 
 use super::identity;
 use crate::{convert, refuse, result::ApiResult, scope::Scope, step::StepAnswers, submit::check_job};
@@ -19,6 +21,15 @@ pub(super) struct InheritanceSource {
     pub(super) inherits: Option<JobId>,
 }
 
+/// What a step gets from its job beside the fields of its request.
+#[derive(Default)]
+struct Inherited {
+    /// The node that the step must run on, if it needs files that only that one has.
+    node: Option<NodeId>,
+    files_from: Vec<FilesFrom>,
+    isolation: Option<Isolation>,
+}
+
 impl StepAnswers {
     /// The specification of a step. A question inherits from no job.
     pub(super) async fn step_spec(
@@ -29,14 +40,11 @@ impl StepAnswers {
     ) -> ApiResult<JobSpec> {
         check_job(&job)?;
         job.idempotency_key = None;
-        let mut files_from = Vec::new();
-        let node = match giver.filter(|_| job.function.is_none()) {
-            Some(InheritanceSource { scope, requester, inherits }) => {
-                self.inherit(scope, attempt, requester, inherits, (&mut job, &mut files_from)).await?
-            }
-            None => None,
+        let Inherited { node, files_from, isolation } = match giver.filter(|_| job.function.is_none()) {
+            Some(giver) => self.inherit(attempt, giver, &mut job).await?,
+            None => Inherited::default(),
         };
-        let mut spec = convert::spec(job);
+        let mut spec = convert::spec_with(job, isolation, self.ledger.inspect(Ledger::command_version));
         spec.demand.node = node;
         spec.program.options.files_from = files_from;
         Ok(spec)
@@ -70,34 +78,24 @@ impl StepAnswers {
     }
 
     /// Fills in what a command leaves out from the job that requests it, or from the job that runs the requester's worker.
-    /// Returns the node that the step must run on, if it needs files that only that one has.
-    async fn inherit(
-        &self,
-        scope: Scope,
-        attempt: &str,
-        requester: JobId,
-        from: Option<JobId>,
-        (job, files_from): (&mut JobRequest, &mut Vec<FilesFrom>),
-    ) -> ApiResult<Option<NodeId>> {
+    async fn inherit(&self, attempt: &str, source: InheritanceSource, job: &mut JobRequest) -> ApiResult<Inherited> {
+        let InheritanceSource { scope, requester, inherits } = source;
+        let nothing = |job: &JobRequest| Inherited { isolation: Some(job.isolation()), ..Inherited::default() };
         let reading = self.ledger.read(scope.in_team(scope.team), attempt, ReadLevel::Linearizable).await?;
         let record = |id: JobId| reading.job(id)?.ok_or_else(|| refuse::unknown_job(attempt, id));
         let own: JobRecord = record(requester)?;
-        let giver = match (from, own.demand.calls_function()) {
+        let giver = match (inherits, own.demand.calls_function()) {
             (Some(from), _) => record(from)?,
             (None, false) => own,
-            (None, true) => return alone(attempt, job).map(|()| None),
+            (None, true) => return alone(attempt, job).map(|()| nothing(job)),
         };
         let Some(mut spec) = reading.spec(giver.id)? else {
             // R79: its network is not known any more.
             if giver.demand.is_sandboxed() {
                 job.network = Network::None;
             }
-            return Ok(None);
+            return Ok(nothing(job));
         };
-        let options = &spec.program.options;
-        if options.network == Network::Cluster {
-            job.check_within(&options.hosts, &options.allow_functions)?;
-        }
         // A step that asks for a sandbox runs code that the job does not trust.
         if job.is_sandboxed() {
             spec.secrets.clear();
@@ -106,9 +104,16 @@ impl StepAnswers {
         let is_elsewhere = job.image.is_some() || (job.is_sandboxed() && !spec.program.options.sandbox);
         let inherited = spec.program.working_directory.filter(|_| !job.starts_with_files() && !is_elsewhere);
         giver.workspace_start().into_iter().for_each(|version| spec.program.options.start_in(version));
-        job.working_directory = job.working_directory.take().or(inherited);
-        spec.program.options.clone().pass_to_step(job);
-        *files_from = spec.program.options.files_from_in(&job.files);
+        let mut given = spec.program.options.clone();
+        let isolation = given.withhold_from(job);
+        if isolation.is_some() && job.is_untrusted() {
+            spec.program.env.clear();
+        } else {
+            job.working_directory = job.working_directory.take().or(inherited);
+        }
+        given.clone().pass_to_step(job);
+        spec.program.options.check_step(job)?;
+        let files_from = given.files_from_in(&job.files);
         job.check_sandbox()?;
         // A variable of the step replaces an inherited one, whether either is a secret or not.
         spec.program.env.retain(|variable, _| !job.secrets.contains_key(variable));
@@ -125,7 +130,7 @@ impl StepAnswers {
             ));
         }
         let placed = giver.state.placed().map(|placed| placed.node).filter(|_| is_relative);
-        Ok(placed.or(spec.demand.node))
+        Ok(Inherited { node: placed.or(spec.demand.node), files_from, isolation })
     }
 }
 

@@ -40,13 +40,14 @@ impl JobChanges {
             let error = ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: they differ in `traceparent`"));
             return Err(error.hint("Give all jobs of a request the same one."));
         }
+        let version = self.ledger.inspect(quorla_ledger::Ledger::command_version);
         let mut jobs = Vec::new();
         for (number, job) in (1..).zip(graph.jobs) {
             let numbered = |error: ErrorBody| ErrorBody {
                 message: format!("{attempt}: job {number}: {}", error.message),
                 ..error
             };
-            jobs.push(converted(job, &jobs).map_err(numbered)?);
+            jobs.push(converted(job, &jobs, version).map_err(numbered)?);
         }
         let request = scope.traced_request(graph.request_id, graph.idempotency_key, parent);
         let command = Command::SubmitGraph(command::SubmitGraph { request, jobs, seed: seed() });
@@ -59,14 +60,14 @@ impl JobChanges {
     }
 }
 
-fn converted(GraphJob { job, after }: GraphJob, earlier: &[GraphSpec]) -> ApiResult<GraphSpec> {
+fn converted(GraphJob { job, after }: GraphJob, earlier: &[GraphSpec], version: u8) -> ApiResult<GraphSpec> {
     check_new_job(&job)?;
     if job.idempotency_key.is_some() {
         let error = ErrorBody::new(ErrorCode::InvalidRequest, "it has an idempotency key of its own");
         return Err(error.hint("Give one key for the whole request."));
     }
     let after = after.iter().map(|after| position(after, earlier)).collect::<Result<_, _>>()?;
-    Ok(GraphSpec { spec: convert::spec(job), after })
+    Ok(GraphSpec { spec: convert::new_spec(job, version), after })
 }
 
 fn position(AfterEarlier { name, when }: &AfterEarlier, earlier: &[GraphSpec]) -> ApiResult<(u8, When)> {

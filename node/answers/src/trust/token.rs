@@ -1,12 +1,14 @@
 //! Tokens for clients and nodes, and the certificate of a node that joins.
 
+mod revoke;
+
 use std::sync::Arc;
 
 use quorla_api::{
-    CreateToken, CreatedToken, ErrorBody, ErrorCode, Join, ReadLevel, Reply, RevokeToken, TokenRole, TokenView,
+    CreateToken, CreatedToken, ErrorBody, ErrorCode, Join, LoginRequest, ReadLevel, Reply, TokenRole, TokenView,
 };
 use quorla_ledger::{
-    Command,
+    Command, Ledger,
     audit::AuditCommand,
     command::{CreateToken as Create, RedeemToken},
     ids::{NodeKey, Principal, TokenId},
@@ -14,14 +16,18 @@ use quorla_ledger::{
     token::Token,
     trust::Trust as LedgerTrust,
     units::Millis,
+    version::LOGINS,
 };
 use quorla_node_base::identity::{KeyId, Role, is_certifiable};
 use quorla_node_http::{front::Caller, is_session_name};
-use quorla_node_network::trust::{Subject, Trust};
+use quorla_node_network::{
+    endpoint::ClientCredential,
+    trust::{Subject, Trust},
+};
 
 use crate::{
     About, handle::LedgerHandle, parts::Parts, reading::REMOVED_TEAM, refuse, result::IndexedResult, scope::Scope,
-    team::has_teams, trust,
+    trust,
 };
 
 /// The maximum number of addresses in a token. People have to copy it, so it should be short.
@@ -96,30 +102,30 @@ impl TokenAnswers {
         Ok((reading.applied_index(), Reply::Tokens(tokens)))
     }
 
-    pub(crate) async fn revoke_token(&self, scope: Scope, asked: RevokeToken) -> IndexedResult {
-        let attempt = "revoke a token";
-        let principal = scope.principal;
-        self.ledger.read(scope, attempt, ReadLevel::Linearizable).await?;
-        let token =
-            self.trust.ledger().tokens().named(scope.team, &asked.name).filter(|token| is_seen(scope, token)).cloned();
-        let Some(token) = token else {
-            let message = format!("{attempt}: there is no token named {:?}", asked.name);
-            let hint = match scope.sees_all() && has_teams(&self.ledger) {
-                true => "List the tokens: quorla token list. For the token of a team, add --team.",
-                false => "List the tokens: quorla token list",
-            };
-            return Err(ErrorBody::new(ErrorCode::NotFound, message).hint(hint));
+    /// R223: only a token itself begins logins, so that none outlives the logout of another.
+    pub(crate) async fn change_login(&self, caller: &Caller, asked: LoginRequest) -> IndexedResult {
+        let attempt = "log in or out";
+        let refused = |code, why: &str| ErrorBody::new(code, format!("{attempt}: {why}"));
+        let token = TokenId(caller.principal.0);
+        let shown = if let ClientCredential::Token(secret) = &caller.peer.shown { Some(secret.token()) } else { None };
+        let command = match (asked, shown) {
+            (LoginRequest::Close, Some(login)) if login != token => {
+                AuditCommand::ChangeLogin { token, login, is_open: false }
+            }
+            (LoginRequest::Close, _) => return Ok((self.ledger.applied_index(), Reply::LoginChanged(false))),
+            // A login must not end the way back from an upgrade.
+            (LoginRequest::Open(_), _) if self.ledger.inspect(Ledger::command_version) < LOGINS => {
+                return Err(refused(ErrorCode::VersionUnsupported, "the upgrade of the cluster is not finished"));
+            }
+            (LoginRequest::Open(digest), Some(own)) if own == token => {
+                let login = KeyId::parse(&digest);
+                let login = login.ok_or_else(|| refused(ErrorCode::InvalidRequest, "that is not a SHA-256 digest"))?;
+                AuditCommand::ChangeLogin { token, login: TokenId(login.0), is_open: true }
+            }
+            (LoginRequest::Open(_), _) => return Err(refused(ErrorCode::Denied, "only a token can have logins")),
         };
-        if token.id.0 == principal.0 {
-            return Err(ErrorBody::new(ErrorCode::InvalidRequest, format!("{attempt}: a token can't revoke itself"))
-                .hint(OWN_TOKEN));
-        }
-        let revoke = AuditCommand::RevokeToken { by: principal, token: token.id }.into();
-        let (applied_index, reply::Reply::TokenRevoked) = self.ledger.write(attempt, &revoke).await? else {
-            return Err(refuse::unexpected(attempt));
-        };
-        tracing::info!(token = %token.name, "a token is revoked");
-        Ok((applied_index, Reply::TokenRevoked(Box::new(show(&self.trust.ledger(), &token)))))
+        let (applied_index, _) = self.ledger.write_visibly(attempt, &command.into()).await?;
+        Ok((applied_index, Reply::LoginChanged(true)))
     }
 
     /// Certifies the node that the caller's token is for. R27: the node's identity is committed before anything is

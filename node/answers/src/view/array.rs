@@ -103,6 +103,7 @@ pub(crate) fn summary(reading: &Reading, kept: &StoredArray) -> JobSummary {
         phase: phase(progress),
         step_of: record.run,
         due: None,
+        retried_by: super::retried_by(reading, record.id, state(progress)),
         team: reading.team_name(record.team()),
     }
 }
@@ -160,6 +161,7 @@ pub(crate) fn as_job(kept: &StoredArray, spec: Option<JobSpec>) -> JobView {
         trace: None,
         kept_failures: Vec::new(),
         has_reused_turns: false,
+        retried_by: None,
     }
 }
 

@@ -5,7 +5,8 @@ use quorla_client::worker::Failure;
 use quorla_ledger::{
     outcome::{Exit, RetryAdvice},
     record::{JobRecord, JobState},
-    step::{CleanUp, CleanUpStage, FailedUndo, Occasion, StepList},
+    step::{CleanUp, CleanUpStage, FailedUndo, Occasion, StepList, StepRecord},
+    tables,
     units::Millis,
 };
 
@@ -66,12 +67,35 @@ pub(super) fn complete(
         if let Some(failure) = shown.failure.as_mut().filter(|failure| !failure.message.contains(&id)) {
             failure.message = format!("{}; {words}", failure.message);
         }
-        if !shown.reason.as_ref().is_some_and(|reason| reason.contains(&id)) {
-            shown.reason =
-                Some(shown.reason.take().map_or_else(|| words.clone(), |reason| format!("{reason}; {words}")));
+        // The failure stays as it is, because a program may have acted on it.
+        let step: Option<StepRecord> = reading.record(&tables::step(undo.list, undo.number))?;
+        if step
+            .filter(|step| step.job == undo.step_job)
+            .and_then(|step| step.marks)
+            .is_some_and(|marks| marks.is_undone)
+        {
+            add_reason(shown, &format!("the step {} was undone later, by a retry of its undo", undo.step_name));
+        } else if !shown.reason.as_ref().is_some_and(|reason| reason.contains(&id)) {
+            add_reason(shown, &words);
         }
     }
+    if is_mended(reading, record)? {
+        add_reason(shown, "a retry has undone its step since");
+    }
     Ok(())
+}
+
+/// Whether this is an undo that has not succeeded, but whose retry has.
+pub(crate) fn is_mended(reading: &Reading, record: &JobRecord) -> ApiResult<bool> {
+    let occasion = record.clean_up().map(|clean_up| clean_up.occasion);
+    let (Some(Occasion::Undo { step }), Some(of)) = (occasion, record.step_of()) else { return Ok(false) };
+    let step: Option<StepRecord> = reading.record(&tables::step(of.list, step))?;
+    let marks = step.and_then(|step| step.marks);
+    Ok(!record.has_succeeded() && marks.is_some_and(|marks| marks.undo == Some(of.number) && marks.is_undone))
+}
+
+fn add_reason(shown: &mut JobView, words: &str) {
+    shown.reason = Some(shown.reason.take().map_or_else(|| words.to_owned(), |reason| format!("{reason}; {words}")));
 }
 
 /// What a person must know about an undo that has failed.

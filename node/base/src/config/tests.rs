@@ -274,9 +274,10 @@ fn flags_win_over_environment_and_environment_over_file() {
 fn an_empty_text_gives_jobs_back_to_the_nodes_own_user() {
     let environment = vec![pair("QUORLA__RESOURCES__RUN_AS_DEFAULT", "nobody")];
     let named = Sources { environment, ..Sources::default() };
-    assert_eq!(Config::load(&named).unwrap().resources.run_as_default.as_deref(), Some("nobody"));
+    assert_eq!(Config::load(&named).unwrap().resources.run_as_default.setting(), Some("nobody"));
     let taken_back = Sources { overrides: vec![pair("resources.run_as_default", "")], ..named };
-    assert_eq!(Config::load(&taken_back).unwrap().resources.run_as_default, None);
+    assert_eq!(Config::load(&taken_back).unwrap().resources.run_as_default.setting(), Some(""));
+    assert_eq!(parse("").unwrap().resources.run_as_default.setting(), None);
 }
 
 #[test]

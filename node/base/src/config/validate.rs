@@ -25,6 +25,7 @@ use quorla_api::{
     limits::{COUNTED_RESOURCES_MAX, SLOTS_MAX},
 };
 use quorla_ledger::limits::{Limit, VOTERS_MAX};
+use quorla_processes::users::DefaultUser;
 
 use super::{
     AuditConfig, ClusterConfig, Config, GossipConfig, LeaseConfig, LimitsConfig, LogConfig, LogFormat, NodeConfig,
@@ -187,8 +188,14 @@ impl Reader<'_> {
             counted_resources: self.counted_resources(),
             cgroup: self.optional("resources.cgroup", cgroup),
             run_as: self.optional("resources.run_as", value::list),
-            // An empty text unsets the value of a weaker source.
-            run_as_default: self.optional("resources.run_as_default", value::text).filter(|user| !user.is_empty()),
+            run_as_default: DefaultUser::of_setting(self.optional("resources.run_as_default", value::text)),
+            is_team_separation_partial: self.read("resources.team_separation", "full", |raw| {
+                match value::text(raw).as_deref() {
+                    Ok("full") => Ok(false),
+                    Ok("partial") => Ok(true),
+                    _ => Err("\"full\" or \"partial\""),
+                }
+            }),
             team_uids_from: self.count(
                 "resources.team_uids_from",
                 super::TEAM_UIDS_FROM_DEFAULT,

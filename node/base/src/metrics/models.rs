@@ -53,9 +53,9 @@ pub fn count_model_try(model: &str, provider: &ModelProvider, outcome: TryOutcom
         [("model", model.to_owned()), ("provider", name_of(provider)), (last.0, last.1.to_owned())]
     };
     counter!(TRIES, &labels(("outcome", outcome.as_str()))).increment(1);
-    if let Billed::Known(usage) = billed {
-        counter!(TOKENS, &labels(("kind", "input"))).increment(usage.input_tokens);
-        counter!(TOKENS, &labels(("kind", "output"))).increment(usage.output_tokens);
+    if let Billed::Known(bill) = billed {
+        counter!(TOKENS, &labels(("kind", "input"))).increment(bill.usage.all_input_tokens());
+        counter!(TOKENS, &labels(("kind", "output"))).increment(bill.usage.all_output_tokens());
     }
 }
 

@@ -135,7 +135,7 @@ impl DirectorySaver {
     pub(super) async fn save_update(&self, job: JobId, fence: Fence, directory: Arc<Workspace>) -> Result<(), NoFiles> {
         let saving = async {
             let written = Arc::clone(&self.in_use()?.state().at_start);
-            let Snapshot { scan, .. } = snapshot(directory, written, Processes::Ended).await?;
+            let Snapshot { scan, .. } = self.snapshot(directory, written, Processes::Ended).await?;
             self.put(job, scan, Instant::now() + SAVE_RETRIES_FOR).await
         };
         let digest =
@@ -146,8 +146,8 @@ impl DirectorySaver {
     pub(super) async fn save_at_end(&self, job: JobId, directory: Arc<Workspace>) -> Result<SavedWorkspace, String> {
         let in_use = self.in_use()?;
         let written = Arc::clone(&in_use.state().at_start);
-        let Snapshot { scan, pieces_read, warnings, .. } =
-            snapshot(Arc::clone(&directory), Arc::clone(&written), Processes::Ended).await?;
+        let Snapshot { scan, pieces_read, fault, warnings, .. } =
+            self.snapshot(Arc::clone(&directory), Arc::clone(&written), Processes::Ended).await?;
         let content_bytes = scan.list().bytes();
         let entries = scan.list().entries().len().max(written.list().entries().len());
         let digest = self.put(job, scan, Instant::now() + SAVE_RETRIES_FOR).await?;
@@ -158,7 +158,7 @@ impl DirectorySaver {
                 KeptCopy { written, version, content_bytes, entries, owner: directory.owner(), since: Instant::now() };
             *in_use.state().slot = Some(copy);
         }
-        Ok(SavedWorkspace { digest, warnings })
+        Ok(SavedWorkspace { digest, fault, warnings })
     }
 
     /// The attempt is frozen only while its files are hashed. Pieces are verified when they are sent, so a later change can't get
@@ -205,7 +205,7 @@ impl DirectorySaver {
     async fn scan_meanwhile(&self, directory: &Arc<Workspace>) -> Result<Scan, String> {
         let in_use = self.in_use()?;
         let known = Arc::clone(&in_use.state().meanwhile);
-        let Snapshot { scan, known, .. } = snapshot(Arc::clone(directory), known, Processes::Alive).await?;
+        let Snapshot { scan, known, .. } = self.snapshot(Arc::clone(directory), known, Processes::Alive).await?;
         in_use.state().meanwhile = Arc::new(known);
         Ok(scan)
     }
@@ -213,11 +213,19 @@ impl DirectorySaver {
     fn in_use(&self) -> Result<&WorkspaceInUse, String> {
         self.workspace.as_deref().ok_or_else(|| "it has no workspace".to_owned())
     }
-}
 
-async fn snapshot(directory: Arc<Workspace>, known: Arc<Known>, processes: Processes) -> Result<Snapshot, String> {
-    until_dropped(move |dropped| {
-        read_directory(&directory, |seen| job::snapshot(seen, &known, processes, &mut |_| !dropped.is_cancelled()))
-    })
-    .await
+    async fn snapshot(
+        &self,
+        directory: Arc<Workspace>,
+        known: Arc<Known>,
+        processes: Processes,
+    ) -> Result<Snapshot, String> {
+        let secrets = self.secrets.clone();
+        until_dropped(move |dropped| {
+            read_directory(&directory, secrets, |seen| {
+                job::snapshot(seen, &known, processes, &mut |_| !dropped.is_cancelled())
+            })
+        })
+        .await
+    }
 }

@@ -113,7 +113,7 @@ impl Vault {
     /// Writes the list of a backup, and removes it again if one of its pieces was pruned meanwhile.
     async fn commit(&self, backup: Backup) -> Result<Backup, BackupError> {
         let list = list_place(&backup.name);
-        self.write(&list, backup.write(self.key.as_ref())).await?;
+        self.write_private(&list, backup.write(self.key.as_ref())).await?;
         let there = self.pieces().await?;
         let gone =
             backup.pieces().find(|piece| there.get(*piece).is_none_or(|bytes| *bytes == ARCHIVED_BYTES)).cloned();
@@ -164,7 +164,7 @@ impl Vault {
         if there.get(&name) == Some(&size) {
             return Ok((name, 0));
         }
-        self.write(&piece_place(&name), stored).await?;
+        self.write_private(&piece_place(&name), stored).await?;
         Ok((name, size))
     }
 }

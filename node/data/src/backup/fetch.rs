@@ -271,6 +271,22 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn only_the_owner_can_read_a_backup_in_a_directory() {
+        use std::os::unix::fs::PermissionsExt as _;
+
+        let directory = tempfile::tempdir().unwrap();
+        for (name, scheme) in [("path", ""), ("url", "file://")] {
+            let target = directory.path().join(name);
+            let vault = Vault::make(&format!("{scheme}{}", target.display()), None).unwrap();
+            let backup = vault.create(&Files::new(5, [("1.sst", noise(900, 1))]), 0).await.unwrap().backup;
+            let piece = format!("pieces/{}", backup.files[0].pieces[0]);
+            let list = format!("backups/{}.json", backup.name);
+            let mode = |part: &str| target.join(part).metadata().unwrap().permissions().mode() & 0o777;
+            assert_eq!(["pieces", "backups", piece.as_str(), list.as_str()].map(mode), [0o700, 0o700, 0o600, 0o600]);
+        }
+    }
+
+    #[tokio::test]
     async fn a_backup_does_not_rely_on_archived_pieces_whether_or_not_listings_show_them() {
         for class in ["GLACIER", "DEEP_ARCHIVE", "INTELLIGENT_TIERING"] {
             let bucket = Bucket::serve().await;

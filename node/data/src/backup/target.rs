@@ -1,6 +1,14 @@
 //! The target of backups: opens it, and lists, reads, writes and removes its files.
 
-use std::{collections::BTreeMap, ffi::OsString, path::Path as FilePath, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    ffi::OsString,
+    fs::{self, Permissions},
+    io::{self, ErrorKind},
+    os::unix::fs::PermissionsExt as _,
+    path::{Path as FilePath, PathBuf},
+    sync::Arc,
+};
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use object_store::{
@@ -18,6 +26,8 @@ const OBJECT_BYTES_MAX: u64 = 512 << 20;
 pub struct Vault {
     pub(super) store: Arc<dyn ObjectStore>,
     pub(super) key: Option<BackupKey>,
+    /// Set if it is in the file system.
+    directory: Option<PathBuf>,
 }
 
 /// The backups in a target.
@@ -41,11 +51,11 @@ impl Vault {
             if let Some(file) = path.ancestors().find(|part| part.symlink_metadata().is_ok() && !part.is_dir()) {
                 return Err(BackupError::TargetIsFile { path: file.to_owned() });
             }
-            std::fs::create_dir_all(path).map_err(BackupError::file("create", path))?;
+            fs::create_dir_all(path).map_err(BackupError::file("create", path))?;
         } else if let StoreAddress { url, is_local: true, .. } = StoreAddress::parse(target)?
             && let Some(path) = url.to_file_path().ok().filter(|path| matches!(path.try_exists(), Ok(false)))
         {
-            std::fs::create_dir_all(&path).map_err(BackupError::file("create", &path))?;
+            fs::create_dir_all(&path).map_err(BackupError::file("create", &path))?;
         }
         Self::open(target, key)
     }
@@ -68,22 +78,23 @@ impl Vault {
         if !target.contains("://") {
             check_directory(FilePath::new(target))?;
             let store = LocalFileSystem::new_with_prefix(target).map_err(|error| invalid(error.to_string()))?;
-            return Ok(Self::over(Arc::new(store.with_fsync(true)), key));
+            return Ok(Self { store: Arc::new(store.with_fsync(true)), key, directory: Some(target.into()) });
         }
         let StoreAddress { url, is_local, path } = StoreAddress::parse(target)?;
-        if is_local && let Ok(path) = url.to_file_path() {
-            check_directory(&path)?;
+        let directory = url.to_file_path().ok().filter(|_| is_local);
+        if let Some(directory) = &directory {
+            check_directory(directory)?;
         }
         let store: Arc<dyn ObjectStore> = match is_local {
             true => Arc::new(LocalFileSystem::new().with_fsync(true)),
             false => Arc::new(s3::open(&url, environment).map_err(invalid)?),
         };
-        Ok(Self::over(Arc::new(PrefixStore::new(store, path)), key))
+        Ok(Self { store: Arc::new(PrefixStore::new(store, path)), key, directory })
     }
 
     /// The same for a store that is open already.
     pub fn over(store: Arc<dyn ObjectStore>, key: Option<BackupKey>) -> Self {
-        Self { store, key }
+        Self { store, key, directory: None }
     }
 
     /// The underlying store, for data other than backups.
@@ -185,11 +196,32 @@ impl Vault {
         written.map(|_| ()).map_err(BackupError::store("write", place))
     }
 
+    /// Writes a part of a backup, which only its owner may read. The store creates files with the usual mode, so their
+    /// directory is closed first. That also protects the files of earlier backups.
+    pub(super) async fn write_private(&self, place: &Path, content: Vec<u8>) -> Result<(), BackupError> {
+        let Some(file) = self.directory.as_ref().map(|directory| directory.join(place.to_string())) else {
+            return self.write(place, content).await;
+        };
+        let parent = file.parent().expect("a file of a target is in a directory");
+        tokio::fs::create_dir_all(parent).await.map_err(BackupError::file("create", parent))?;
+        restrict(parent, 0o700).await.map_err(BackupError::file("protect", parent))?;
+        self.write(place, content).await?;
+        restrict(&file, 0o600).await.map_err(BackupError::file("protect", &file))
+    }
+
     pub(super) async fn delete(&self, place: Path) -> Result<(), BackupError> {
         match self.store.delete(&place).await {
             Err(object_store::Error::NotFound { .. }) | Ok(()) => Ok(()),
             Err(error) => Err(BackupError::store("remove", place)(error)),
         }
+    }
+}
+
+/// Some file systems, such as FAT and SMB, take their modes from the options of the mount, and refuse any other.
+async fn restrict(path: &FilePath, mode: u32) -> io::Result<()> {
+    match tokio::fs::set_permissions(path, Permissions::from_mode(mode)).await {
+        Err(error) if matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::Unsupported) => Ok(()),
+        done => done,
     }
 }
 

@@ -76,9 +76,10 @@ impl Ports {
             url_for_jobs: format!("http://{address}"),
         };
         if let Some(address) = config.bind {
-            if !address.ip().is_loopback() && config.files.is_none() && config.trusted_proxies.is_empty() {
+            let has_tls = config.files.is_some() || config.is_behind_tls_proxy || !config.trusted_proxies.is_empty();
+            if !address.ip().is_loopback() && !has_tls {
                 tracing::warn!(
-                    "requests to the gateway and their tokens are not encrypted: set gateway.cert and gateway.key"
+                    "other machines reach only public routes: set gateway.cert and gateway.key, or gateway.tls_ends_at"
                 );
             }
             let routes = ports.open_for_routes(address)?;

@@ -12,7 +12,7 @@ use std::{
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use quorla_actors::kind::process::{Access, JOB_TOKEN, cluster_url};
-use quorla_api::{Network, SecretValue, TeamId};
+use quorla_api::{SecretValue, TeamId};
 use quorla_client::Token;
 use quorla_ledger::{
     Ledger,
@@ -107,7 +107,7 @@ impl Access for JobTokens {
         options: &quorla_api::program::ProgramOptions,
     ) -> Vec<(String, String)> {
         // R133: such a job reaches nothing but one HTTP port, and so no services either.
-        let own_port = (options.network == Network::Cluster).then(cluster_url);
+        let own_port = options.network.has_proxy().then(cluster_url);
         let address = own_port.as_ref().unwrap_or(&self.shared.address);
         let url = own_port.as_ref().unwrap_or(&self.shared.url);
         let Some(root) = self.root() else { return Vec::new() };

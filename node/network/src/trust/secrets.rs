@@ -55,6 +55,9 @@ pub enum SecretError {
     /// The secret with this name is only for those users. All nodes know this variant once a secret is restricted.
     #[error("the secret {0} is only for {1}, and this job is not among them; see docs/reference/secrets.md")]
     Restricted(String, String),
+    /// The job has lost its rights (R213). All nodes know this variant by then.
+    #[error("the job gets no secrets, because the token that has submitted it is revoked")]
+    Revoked,
 }
 
 /// A value that is ready for the ledger.
@@ -174,6 +177,9 @@ impl Trust {
             SecretQuestion::OpenInTeam(team, name) => store.open(&key, *team, name).map(SecretAnswer::Open),
             SecretQuestion::ProviderKey(name) => store.decrypt(&key, TeamId::DEFAULT, name).map(SecretAnswer::Open),
             SecretQuestion::OfAttempt(attempt) => {
+                if consensus.inspect(|ledger| ledger.has_lost_rights(attempt.job)) {
+                    return Err(SecretError::Revoked);
+                }
                 let mut masked = Vec::new();
                 let mut unmasked = Vec::new();
                 // R76: a job gets only secrets of its own team.
@@ -265,7 +271,8 @@ impl Secrets for Trust {
                     error @ (SecretError::Missing(_)
                     | SecretError::Lost(_)
                     | SecretError::OfProvider(_)
-                    | SecretError::Restricted(..)),
+                    | SecretError::Restricted(..)
+                    | SecretError::Revoked),
                 ) => Err(NoSecrets::Missing(error.to_string())),
             }
         })

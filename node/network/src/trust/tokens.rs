@@ -176,7 +176,8 @@ impl Trust {
     }
 
     fn valid_token(&self, id: TokenId) -> Option<Token> {
-        self.is_confirmed().then(|| valid(&self.ledger(), id, self.source().ledger_time()))?
+        let ledger = self.is_confirmed().then(|| self.ledger())?;
+        valid(&ledger, ledger.tokens().behind(id), self.source().ledger_time())
     }
 }
 
@@ -191,9 +192,10 @@ fn is_in_place(ledger: &LedgerTrust, team: Option<ids::TeamId>) -> bool {
 }
 
 fn may_stay(peer: &ClientPeer, ledger: &LedgerTrust, is_member: impl Fn(&KeyId) -> bool) -> bool {
-    match peer.shown {
-        ClientCredential::Token(_) => {
-            ledger.tokens().find(TokenId(peer.principal.0)).is_some() && is_in_place(ledger, peer.team)
+    match &peer.shown {
+        // R223: the secret may be that of a login.
+        ClientCredential::Token(secret) => {
+            ledger.tokens().find(ledger.tokens().behind(secret.token())).is_some() && is_in_place(ledger, peer.team)
         }
         ClientCredential::Certificate(_) => !ledger.is_revoked(ids::KeyId(peer.principal.0)),
         ClientCredential::Member => is_member(&peer.principal),

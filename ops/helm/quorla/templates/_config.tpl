@@ -21,7 +21,7 @@
 {{- end -}}
 {{- if $values.service.gateway -}}
 {{- /* Kubernetes removes a pod's endpoints only while it sends SIGTERM, and Google keeps idle connections for 600 seconds. */ -}}
-{{- $_ := set $config "gateway" (dict "bind" (printf "%s:7780" $any) "stop_delay" "15s" "health_path" "/.quorla/ready" "keep_alive" "620s") -}}
+{{- $_ := set $config "gateway" (dict "bind" (printf "%s:7780" $any) "tls_ends_at" "proxy" "stop_delay" "15s" "health_path" "/.quorla/ready" "keep_alive" "620s") -}}
 {{- end -}}
 {{- end -}}
 {{- /* A job that takes too much memory ends its whole container, so an array of them could end all voters. */ -}}

@@ -69,6 +69,7 @@ impl Rig {
                 Settings {
                     node,
                     trusted_proxies: Vec::new(),
+                    is_behind_tls_proxy: false,
                     health_path: None,
                     keep_alive: std::time::Duration::from_secs(75),
                     tracer: None,
@@ -152,10 +153,19 @@ impl Rig {
         exchange(self.connect_to(Port::Jobs), request).await
     }
 
+    /// The same from another machine. The connection is in memory, and only claims that address.
+    pub(super) async fn ask_from_afar(&self, request: &str, is_tls: bool) -> String {
+        exchange(self.connect_from(Ipv4Addr::new(192, 0, 2, 1).into(), Port::Routes { is_tls }), request).await
+    }
+
     fn connect_to(&self, port: Port) -> DuplexStream {
+        self.connect_from(LOCALHOST, port)
+    }
+
+    fn connect_from(&self, from: IpAddr, port: Port) -> DuplexStream {
         let (client, served) = duplex(BUFFER_BYTES);
         let gateway = self.gateway.clone();
-        tokio::spawn(async move { gateway.serve(served, LOCALHOST, port).await });
+        tokio::spawn(async move { gateway.serve(served, from, port).await });
         client
     }
 }

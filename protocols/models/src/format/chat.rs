@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
-use super::{Assembly, EventKind, Format, MEDIA_TOKENS, Size, TEMPLATE_TOKENS, required};
+use super::{Assembly, EventKind, Format, MEDIA_TOKENS, Size, TEMPLATE_TOKENS, parts, required};
 use crate::error::ModelError;
 use crate::fields::{Fields, count, is_set, items};
 
@@ -16,6 +16,8 @@ const END_OF_STREAM: &str = "data: [DONE]\n\n";
 const WHOLE_TEXTS: [&str; 7] = ["role", "id", "type", "name", "format", "finish_reason", "native_finish_reason"];
 /// Values of `finish_reason` by which OpenRouter, Mistral and DeepSeek say that they have failed.
 const FAILED: [&str; 2] = ["error", "insufficient_system_resource"];
+/// The fields by which OpenAI, xAI and OpenRouter are asked to search, or to use other tools of their own.
+const SEARCH_FIELDS: [&str; 3] = ["web_search_options", "search_parameters", "plugins"];
 
 type Object = Map<String, Value>;
 /// A map, because a struct would refuse a key that is repeated. Providers take its last value.
@@ -42,6 +44,8 @@ impl Format for Chat {
         let mut size = Size {
             results: request.counts(&["n", "best_of"])?.into_iter().max().unwrap_or(1).max(1),
             wants_audio: request.has("audio") || items(&request.value("modalities")).contains(&"audio".into()),
+            is_unbounded: SEARCH_FIELDS.iter().any(|field| request.has(field))
+                || !parts::checked(request, "tools").is_ok_and(|tools| items(&tools).iter().all(parts::is_function)),
             ..Size::of(bytes + TEMPLATE_TOKENS)
         };
         let contents = messages.iter().filter_map(|message| message.get("content").copied());

@@ -8,8 +8,9 @@ use super::{Assembly, EventKind, Format, Size, parts, required};
 use crate::error::ModelError;
 use crate::fields::{Fields, is_set};
 
-const STATE: [(&str, &str); 2] =
-    [("container", "Let the provider make a new one."), ("thread", "Send the whole conversation as `messages`.")];
+const STATE: [(&str, &str); 1] = [("thread", "Send the whole conversation as `messages`.")];
+/// The categories in which Anthropic does not bill a refusal that comes before any output. Nor does it without a category.
+const UNBILLED_REFUSALS: [&str; 3] = ["cyber", "cryptanalysis", "general_harms"];
 
 type Object = Map<String, Value>;
 
@@ -32,6 +33,13 @@ impl Format for Messages {
 
     fn is_complete(&self, answer: &Fields, _: u64) -> bool {
         answer.value("content").is_array() && is_set(&answer.value("stop_reason"))
+    }
+
+    fn is_unbilled(&self, answer: &[u8]) -> bool {
+        let Ok(answer) = serde_json::from_slice::<Fields>(answer) else { return false };
+        let details = answer.value("stop_details");
+        let is_free = details["category"].as_str().is_none_or(|category| UNBILLED_REFUSALS.contains(&category));
+        details["type"] == "refusal" && is_free && !is_set(&answer.value("content"))
     }
 
     fn limit_fields(&self) -> &'static [&'static str] {

@@ -1,5 +1,6 @@
 //! The parts and tools of a request in the format of Responses or of Anthropic: what they can cost, and which of them
-//! refer to state at the provider. All teams share the provider's account, so such state is refused.
+//! refer to state at the provider. All teams share the provider's account, so such state is refused. Containers are only
+//! noted here, and checked later (R232).
 
 use serde_json::Value;
 
@@ -13,11 +14,10 @@ const FILES: [&str; 4] = ["document", "input_file", "input_audio", "input_video"
 const TOOL_TOKENS: u64 = 1_024;
 /// How the types of tools begin that the provider defines, and whose results are in the request. Any other type counts
 /// as a tool whose results the provider adds to the prompt.
-const CALLER_TOOLS: [&str; 8] =
-    ["apply_patch", "bash_", "computer", "local_shell", "memory_", "namespace", "text_editor_", "tool_search"];
+const CALLER_TOOLS: [&str; 9] =
+    ["apply_patch", "bash_", "computer", "local_shell", "memory_", "namespace", "text_editor_", "tool_search", "wait_"];
 /// Fields of a part, a tool or their settings that name something in the provider's account.
-const STORED: [&str; 7] =
-    ["file_id", "file_ids", "vector_store_ids", "collection_ids", "container_id", "skill_id", "tunnel_id"];
+const STORED: [&str; 6] = ["file_id", "file_ids", "vector_store_ids", "collection_ids", "skill_id", "tunnel_id"];
 
 /// Measures a request whose messages are in this field.
 pub(super) fn measure(request: &Fields, field: &str, bytes: u64) -> Result<Size, ModelError> {
@@ -26,6 +26,12 @@ pub(super) fn measure(request: &Fields, field: &str, bytes: u64) -> Result<Size,
     add_tools(items(&checked(request, "tools")?), &mut size)?;
     if is_set(&checked(request, "mcp_servers")?) {
         size.input_tokens += MEDIA_TOKENS;
+        size.is_unbounded = true;
+    }
+    let container = checked(request, "container")?;
+    add_container(if container.is_object() { &container["id"] } else { &container }, &mut size);
+    if is_set(&container["skills"]) {
+        return Err(ModelError::of_state("container", "skills", "Send their content with the request."));
     }
     Ok(size)
 }
@@ -41,7 +47,7 @@ pub(super) fn refuse_state(request: &Fields, fields: &[(&str, &str)]) -> Result<
 }
 
 /// Null if it is missing. A provider may read JSON that we can't, so that must not count as missing.
-fn checked(request: &Fields, field: &str) -> Result<Value, ModelError> {
+pub(super) fn checked(request: &Fields, field: &str) -> Result<Value, ModelError> {
     let expected = "JSON without half of a surrogate pair, a number out of range, or more than 127 levels";
     Ok(request.read(field, expected)?.unwrap_or_default())
 }
@@ -54,6 +60,8 @@ fn add_parts(field: &str, part: &Value, size: &mut Size) -> Result<(), ModelErro
         return Ok(());
     }
     refuse_stored(field, part)?;
+    add_container(&part["container_id"], size);
+    add_container(&part["environment"]["container_id"], size);
     let kind = part["type"].as_str().unwrap_or_default();
     if IMAGES.contains(&kind) {
         let data = part["image_url"].as_str().or(part["source"]["data"].as_str()).unwrap_or_default();
@@ -71,22 +79,32 @@ fn add_parts(field: &str, part: &Value, size: &mut Size) -> Result<(), ModelErro
 fn add_tools(tools: &[Value], size: &mut Size) -> Result<(), ModelError> {
     size.input_tokens += if tools.is_empty() { 0 } else { TOOL_TOKENS };
     for tool in tools.iter().filter(|tool| !is_function(tool)) {
-        check_settings(tool)?;
-        let kind = tool["type"].as_str().unwrap_or_default();
-        let is_callers = CALLER_TOOLS.iter().any(|start| kind.starts_with(start));
-        size.input_tokens += if is_callers { TOOL_TOKENS } else { MEDIA_TOKENS };
+        check_settings(tool, size)?;
+        // After its own search for tools, a provider asks the model again.
+        let searches_tools = tool["type"].as_str().is_some_and(|kind| kind.starts_with("tool_search"));
+        size.is_unbounded |= is_run_by_provider(tool) || (searches_tools && tool["execution"] != "client");
+        size.input_tokens += if is_run_by_provider(tool) { MEDIA_TOKENS } else { TOOL_TOKENS };
     }
     Ok(())
 }
 
+/// Whether the provider runs the tool, and not the caller.
+pub(crate) fn is_run_by_provider(tool: &Value) -> bool {
+    let kind = tool["type"].as_str().unwrap_or_default();
+    let is_local_shell = kind == "shell" && tool["environment"]["type"].as_str().is_none_or(|place| place == "local");
+    !is_function(tool) && !is_local_shell && !CALLER_TOOLS.iter().any(|start| kind.starts_with(start))
+}
+
 /// Whether the caller defines the tool. Then its fields are the caller's own, whatever their names.
-fn is_function(tool: &Value) -> bool {
+pub(super) fn is_function(tool: &Value) -> bool {
     matches!(tool["type"].as_str(), None | Some("function" | "custom"))
 }
 
 /// Checks a tool that the provider defines, at any depth.
-fn check_settings(settings: &Value) -> Result<(), ModelError> {
-    let Value::Object(fields) = settings else { return items(settings).iter().try_for_each(check_settings) };
+fn check_settings(settings: &Value, size: &mut Size) -> Result<(), ModelError> {
+    let Value::Object(fields) = settings else {
+        return items(settings).iter().try_for_each(|inner| check_settings(inner, size));
+    };
     if settings["type"].is_string() && is_function(settings) {
         return Ok(());
     }
@@ -94,11 +112,16 @@ fn check_settings(settings: &Value) -> Result<(), ModelError> {
     if is_name(&settings["model"]) {
         return Err(ModelError::invalid("tools", "a tool can't choose another model: leave its `model` out"));
     }
-    if is_name(&settings["container"]) {
-        return Err(ModelError::of_state("tools", "container", "Let the provider make a new one."));
-    }
+    add_container(&settings["container"], size);
+    add_container(&settings["container_id"], size);
     refuse_stored("tools", settings)?;
-    fields.values().try_for_each(check_settings)
+    fields.values().try_for_each(|inner| check_settings(inner, size))
+}
+
+fn add_container(id: &Value, size: &mut Size) {
+    if is_name(id) {
+        size.containers.push(id.as_str().map_or_else(|| id.to_string(), str::to_owned));
+    }
 }
 
 fn refuse_stored(field: &str, part: &Value) -> Result<(), ModelError> {

@@ -1,16 +1,16 @@
-//! The endpoints that generate no text: embeddings, and Anthropic's count of tokens.
+//! The endpoints that generate no text: embeddings, and counts of tokens.
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::messages::Messages;
 use super::{Format, Size, required};
 use crate::error::ModelError;
 use crate::fields::{Fields, count};
 
 pub(super) struct Embeddings;
 
-pub(super) struct TokenCount;
+/// For requests in this format.
+pub(super) struct TokenCount(pub(super) &'static dyn Format);
 
 #[derive(Deserialize)]
 struct Vector {
@@ -32,7 +32,7 @@ impl Format for Embeddings {
 
 impl Format for TokenCount {
     fn measure(&self, request: &Fields, bytes: u64) -> Result<Size, ModelError> {
-        Messages.measure(request, bytes).map(|_| Size::of(0))
+        self.0.measure(request, bytes).map(|size| Size { containers: size.containers, ..Size::of(0) })
     }
 
     fn is_complete(&self, answer: &Fields, _: u64) -> bool {

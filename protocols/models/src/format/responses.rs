@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::{Assembly, EventKind, Format, Size, parts, required};
 use crate::error::ModelError;
-use crate::fields::{Fields, is_set};
+use crate::fields::{Fields, is_set, items};
 
 const WHOLE_CONVERSATION: &str = "Send the whole conversation as `input`.";
 const STATE: [(&str, &str); 4] = [
@@ -25,6 +25,9 @@ const EMPTY_EVENTS: [&str; 7] = [
 ];
 
 pub(super) struct Responses;
+
+/// Makes a conversation shorter. No field limits its output.
+pub(super) struct Compaction;
 
 #[derive(Default)]
 struct StreamedResponse {
@@ -60,6 +63,20 @@ impl Format for Responses {
 
     fn assembly(&self, _: u64) -> Option<Box<dyn Assembly>> {
         Some(Box::<StreamedResponse>::default())
+    }
+}
+
+impl Format for Compaction {
+    fn measure(&self, request: &Fields, bytes: u64) -> Result<Size, ModelError> {
+        Responses.measure(request, bytes).map(|size| Size { is_unbounded: true, ..size })
+    }
+
+    fn is_complete(&self, answer: &Fields, _: u64) -> bool {
+        !items(&answer.value("output")).is_empty()
+    }
+
+    fn incidental_fields(&self) -> &'static [&'static str] {
+        Responses.incidental_fields()
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::*;
 use crate::format;
+use crate::usage::Usage;
 
 /// A stream with 3 input and 9 output tokens.
 struct Sample {
@@ -118,6 +119,28 @@ fn input_that_moves_into_the_cache_counts_once() {
         let (events, _) = read(Messages, &[json!({"message": {"usage": first}}), json!({"usage": last})]);
         let expected = Usage { input_tokens: 70, cached_tokens: 70, output_tokens: 9, ..Usage::default() };
         assert_eq!(events.reported().unwrap().usage, expected);
+    }
+}
+
+#[test]
+fn the_tier_and_the_usage_of_tools_are_read_in_each_format() {
+    let tools = json!({"image_gen": {"input_tokens": 5, "output_tokens": 7}, "web_search": {"num_requests": 2}});
+    let usage = json!({"input_tokens": 3, "output_tokens": 9});
+    let response = json!({"usage": usage, "service_tier": "priority", "tool_usage": tools});
+    let created = json!({"response": {"service_tier": "auto"}});
+    let started = json!({"message": {"usage": {"input_tokens": 3, "service_tier": "standard", "speed": "fast"}}});
+    let searched = json!({"usage": {"output_tokens": 9, "server_tool_use": {"web_search_requests": 2}}});
+    for (endpoint, sent, tier, tools) in [
+        (Chat, [json!({"service_tier": "scale"}), json!({"usage": usage})], "scale", [0, 0, 0]),
+        (Responses, [created, json!({"response": response})], "priority", [5, 7, 2]),
+        (Messages, [started, searched], "fast", [0, 0, 2]),
+    ] {
+        let reported = read(endpoint, &sent).0.reported().unwrap();
+        let Usage { image_input_tokens, image_output_tokens, searches, .. } = reported.usage;
+        assert_eq!(
+            (reported.tier.as_deref(), [image_input_tokens, image_output_tokens, searches]),
+            (Some(tier), tools)
+        );
     }
 }
 

@@ -93,7 +93,7 @@ pub(super) fn describe(job: &JobView, prompt: &[u8], span: &mut Span) {
     let Usage { cached_tokens, cache_write_tokens, reasoning_tokens, .. } = usage.unwrap_or_default();
     for (name, tokens) in [
         ("gen_ai.usage.cache_read.input_tokens", cached_tokens),
-        ("gen_ai.usage.cache_creation.input_tokens", cache_write_tokens),
+        ("gen_ai.usage.cache_write.input_tokens", cache_write_tokens),
         ("gen_ai.usage.reasoning.output_tokens", reasoning_tokens),
     ] {
         span.maybe(name, (tokens > 0).then_some(tokens));

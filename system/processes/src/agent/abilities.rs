@@ -11,7 +11,7 @@ use crate::{
     cgroup::{Cgroups, Controller, Paging, Version, View},
     separation::{Confinement, Separation},
     spec::User,
-    users::{self, Users},
+    users::{self, DefaultUser, Users},
 };
 
 /// What this node can enforce, as it was tried when the agent started.
@@ -42,7 +42,10 @@ impl Abilities {
             default_user: None,
             separation,
         };
-        found.default_user = settings.default_user.as_ref().map(|name| found.resolve(name)).transpose()?;
+        found.default_user = match &settings.default_user {
+            DefaultUser::Named(name) => Some(found.resolve(name)?),
+            other => other.resolve(),
+        };
         for controller in [Controller::Cpu, Controller::Memory, Controller::Processes] {
             match found.cgroups.place(controller) {
                 Ok(place) => {
@@ -99,9 +102,9 @@ impl Abilities {
         &self.separation
     }
 
-    /// R128: gives a sandbox with the stronger defaults the limits that it has not named, as far as cgroups enforce them here.
+    /// R128: gives a sandbox that has default limits those that it has not named, as far as cgroups enforce them here.
     pub fn add_default_limits(&self, options: &mut ProgramOptions, reserved_memory_bytes: u64) {
-        if !options.has_stronger_defaults() {
+        if !options.has_default_limits() {
             return;
         }
         // A limit above the node's memory would only exempt the job from being killed first (R100).

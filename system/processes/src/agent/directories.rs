@@ -14,8 +14,10 @@ use super::ProcessError;
 const PREFIX: &str = "attempt-";
 /// The suffix of a directory that could not be removed.
 const LEFT: &str = "left";
-/// Ends the name of the directory with what an attempt changes in its image.
+/// Ends the name of the directory with the temporary files of an attempt, or with what it changes in its image.
 const LAYER: &str = "layer";
+/// Ends the name of an attempt's `HOME`, if that is not its directory.
+const HOME: &str = "home";
 /// The directory with those of all workspaces.
 const WORKSPACES: &str = "workspaces";
 
@@ -42,11 +44,12 @@ pub(super) fn prepare(base: &Path) -> Result<(PathBuf, Vec<PathBuf>), ProcessErr
     Ok((base, left))
 }
 
-/// Whether a node gives this name to the directory of an attempt, to its layer, to a spare one, or to one that it could not remove.
+/// Whether a node gives this name to the directory of an attempt, to its layer or home, to a spare one, or to one that it could not remove.
 #[must_use]
 pub fn is_attempt_directory(name: &str) -> bool {
     let Some(rest) = name.strip_prefix(PREFIX) else { return false };
-    let without_suffix = || rest.strip_suffix(LEFT).or_else(|| rest.strip_suffix(LAYER))?.strip_suffix('.');
+    let without_suffix =
+        || [LEFT, LAYER, HOME].into_iter().find_map(|suffix| rest.strip_suffix(suffix))?.strip_suffix('.');
     let number = rest.strip_prefix("spare-").or_else(without_suffix).unwrap_or(rest);
     !number.is_empty() && number.bytes().all(|digit| digit.is_ascii_digit())
 }
@@ -82,6 +85,11 @@ fn set_aside(directory: &Path, base: &Path) -> io::Result<Option<PathBuf>> {
 
 pub(crate) fn layer_of(base: &Path, fence: u64) -> PathBuf {
     of_attempt(base, fence).with_extension(LAYER)
+}
+
+/// `attempt` is from [`of_attempt`].
+pub(super) fn home_beside(attempt: &Path) -> PathBuf {
+    attempt.with_extension(HOME)
 }
 
 /// The fence of the attempt that owns this directory. `None` for other directories, such as the warden's spares.

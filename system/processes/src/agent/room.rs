@@ -68,7 +68,8 @@ impl Directories {
             // being removed.
             let runs = self.shared.has(fence);
             let in_layer = count(directories::layer_of(&self.base, fence), bytes_max);
-            taken.push(DirectoryUsage { fence, bytes: count(path, bytes_max).saturating_add(in_layer), runs });
+            let beside = count(directories::home_beside(&path), bytes_max).saturating_add(in_layer);
+            taken.push(DirectoryUsage { fence, bytes: count(path, bytes_max).saturating_add(beside), runs });
         }
         Ok(taken)
     }

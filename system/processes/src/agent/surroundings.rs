@@ -1,9 +1,11 @@
 //! Where the program of an attempt finds itself: its directory, its environment, and its sandbox if it has one.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::{Abilities, SpecRefusal, directories};
 use crate::{
+    enclosure::Enclosure,
     environment::{self, environment},
     sandbox::{self, Plan, Preparation, Sandbox},
     separation::Confinement,
@@ -12,6 +14,7 @@ use crate::{
 };
 
 /// The directory, environment and sandbox of an attempt's program.
+#[derive(Default)]
 pub(super) struct Surroundings {
     /// `None`: the node's own user.
     pub(super) user: Option<User>,
@@ -21,10 +24,10 @@ pub(super) struct Surroundings {
     pub(super) fresh: bool,
     /// `NAME=value`, with the secrets.
     pub(super) environment: Vec<Vec<u8>>,
-    /// What lets its user reach its directory, if it has no sandbox.
+    /// What lets its user reach its directory, and encloses it, if it has no sandbox.
     pub(super) passage: Vec<Preparation>,
     pub(super) sandbox: Option<Box<Plan>>,
-    /// The directory with what it changes in its image, which must be removed afterwards.
+    /// The directory with its temporary files or what it changes in its image, which must be removed afterwards.
     pub(super) layer: Option<PathBuf>,
 }
 
@@ -45,8 +48,7 @@ impl Surroundings {
         let lasting = program.options.workspace.as_ref().map(|name| directories::of_workspace(base, spec.team, name));
         let directory =
             named.or(lasting).unwrap_or_else(|| directories::of_attempt(base, spec.directory_of.unwrap_or(fence)));
-        let mut variables = program.env.clone();
-        variables.extend(spec.secrets.iter().map(|(name, value)| (name.clone(), value.expose().to_owned())));
+        let mut variables = variables_of(spec);
         let mut add_defaults = |defaults: [(&str, String); 3]| {
             for (name, value) in defaults {
                 variables.entry(name.to_owned()).or_insert(value);
@@ -60,9 +62,7 @@ impl Surroundings {
             if let Some(path) = path {
                 variables.entry("PATH".to_owned()).or_insert_with(|| path.to_owned());
             }
-            let environment = environment(&spec.identity, &variables, &directory, environment::own_directory());
-            let passage = abilities.separation().passage(spec.team, user);
-            return Ok(Self { user, directory, fresh, environment, passage, sandbox: None, layer: None });
+            return Ok(Self { user, directory, fresh, ..Self::default() }.enclosed(spec, abilities, base, variables));
         };
         let image = spec.image.as_ref();
         let layer = directories::layer_of(base, fence);
@@ -78,6 +78,7 @@ impl Surroundings {
             network: program.options.network,
             ports: &spec.ports,
             cache: spec.cache.as_deref(),
+            home: separate_home(spec),
             has_gpus: spec.has_gpus,
             cgroups: &abilities.cgroup_view.of_attempt(fence),
         };
@@ -86,7 +87,8 @@ impl Surroundings {
         let shell = if has_bash { "/bin/bash" } else { "/bin/sh" };
         add_defaults([("USER", name.into()), ("LOGNAME", name.into()), ("SHELL", shell.into())]);
         variables.insert(sandbox::VARIABLE.to_owned(), "1".to_owned());
-        let home = Path::new(image.map_or(sandbox::WORK, |image| image.home()));
+        let home =
+            Path::new(sandbox.home_inside(image.filter(|_| !has_home_in_directory(spec)).map(|image| image.home())));
         let environment = environment(&spec.identity, &variables, home, Some(sandbox::BIN));
         let uses_files = program.options.starts_with_files() || !program.options.save.is_empty();
         let start = program.working_directory.as_deref().or(image.map(|image| image.start(uses_files)));
@@ -95,6 +97,61 @@ impl Surroundings {
         let layer = image.map(|_| layer);
         Ok(Self { user, directory, fresh, environment, passage: Vec::new(), sandbox, layer })
     }
+
+    /// Adds the environment and the enclosure of an attempt without a sandbox.
+    fn enclosed(
+        mut self,
+        spec: &ProcessSpec,
+        abilities: &Abilities,
+        base: &Path,
+        mut variables: BTreeMap<String, String>,
+    ) -> Self {
+        let separation = abilities.separation();
+        self.passage = separation.passage(spec.team, self.user);
+        // Nothing can be hidden from root or from the node's user.
+        if let Some((enclosures, user)) =
+            separation.enclosures.as_ref().zip(self.user.filter(|user| !user.is_privileged()))
+        {
+            let layer = directories::layer_of(base, spec.directory_of.unwrap_or(spec.identity.fence));
+            let others: Vec<&Path> = spec.cache.as_deref().into_iter().chain(separate_home(spec)).collect();
+            let enclosure = Enclosure {
+                user,
+                directory: &self.directory,
+                is_named: !self.fresh,
+                others: &others,
+                layer: &layer,
+                has_gpus: spec.has_gpus,
+            };
+            self.passage = enclosures.prepare(&enclosure, self.passage);
+            if let Some(path) = enclosures.temporary_directory(&layer) {
+                variables.entry("TMPDIR".to_owned()).or_insert_with(|| path.to_string_lossy().into_owned());
+            }
+            self.layer = spec.directory_of.is_none().then_some(layer);
+        }
+        let home = separate_home(spec).unwrap_or(&self.directory);
+        self.environment = environment(&spec.identity, &variables, home, environment::own_directory());
+        self
+    }
+}
+
+/// Those of the job, and its secrets.
+fn variables_of(spec: &ProcessSpec) -> BTreeMap<String, String> {
+    let mut variables = spec.program.env.clone();
+    if has_home_in_directory(spec) {
+        variables.remove("HOME");
+    }
+    variables.extend(spec.secrets.iter().map(|(name, value)| (name.clone(), value.expose().to_owned())));
+    variables
+}
+
+/// R210: a job can't know the path of its directory, so `HOME=.` stands for it.
+fn has_home_in_directory(spec: &ProcessSpec) -> bool {
+    spec.program.env.get("HOME").is_some_and(|home| home == ".")
+}
+
+/// The directory that replaces the job's own as its `HOME`.
+fn separate_home(spec: &ProcessSpec) -> Option<&Path> {
+    spec.home.as_deref().filter(|_| !has_home_in_directory(spec))
 }
 
 /// The directory of the node that a program names. R78: a sandbox sees none; with an image, the name is one in the image.

@@ -68,6 +68,9 @@ pub enum SpecRefusal {
     /// R77: a job of a team names a user.
     #[error("run as {0:?}: jobs of a team run as the user of their team")]
     TeamNamesUser(String),
+    /// R77: the node would let teams share this.
+    #[error("this node takes only jobs of the team default, because teams would share {0}")]
+    TeamsWouldShare(String),
     /// R78: a job with a sandbox names root, or a member of its group.
     #[error("run as {0:?}: a sandbox never runs as root")]
     SandboxNamesRoot(String),
@@ -76,7 +79,7 @@ pub enum SpecRefusal {
     SandboxIsUnavailable(String),
     /// R78: the node puts the attempt into a sandbox, and its job names a working directory.
     #[error(
-        "enter {0}: this node runs jobs of teams in sandboxes, which see none of its directories; give the job files instead"
+        "enter {0}: this node can't change users, so it runs jobs in sandboxes, which see none of its directories; give the job files instead"
     )]
     DirectoryIsOutsideOfSandbox(std::path::PathBuf),
     /// As many attempts as allowed are running.

@@ -20,7 +20,7 @@ use rustix::{
 };
 
 use super::{Image, directories};
-use crate::{sandbox::WORK, separation::Confinement, spec::User};
+use crate::{enclosure, sandbox::WORK, separation::Confinement, spec::User};
 
 const DIRECTORY: OFlags = OFlags::RDONLY.union(OFlags::DIRECTORY).union(OFlags::CLOEXEC);
 
@@ -38,6 +38,8 @@ pub struct Workspace {
     user: Option<User>,
     is_sandboxed: bool,
     image: Option<Image>,
+    /// Set once it has created a `HOME` beside the directory.
+    home: Option<PathBuf>,
     /// Stays open, because the job can rename its directory.
     created: OnceLock<OwnedFd>,
 }
@@ -50,7 +52,24 @@ impl Workspace {
         confinement: Confinement,
     ) -> Self {
         let Confinement { user, is_sandboxed } = confinement;
-        Self { fresh, named, lasting, user, is_sandboxed, image: None, created: OnceLock::new() }
+        Self { fresh, named, lasting, user, is_sandboxed, image: None, home: None, created: OnceLock::new() }
+    }
+
+    /// R210: creates an empty `HOME` beside the directory, so that what tools write there is not saved.
+    ///
+    /// # Errors
+    /// If it can't be created.
+    pub fn create_home(&mut self) -> io::Result<()> {
+        let home = directories::home_beside(&self.fresh);
+        DirBuilder::new().mode(0o700).create(&home)?;
+        let home = self.home.insert(home);
+        std::os::unix::fs::lchown(home, self.user.map(|user| user.uid), self.user.map(|user| user.gid))
+    }
+
+    /// That directory.
+    #[must_use]
+    pub fn home(&self) -> Option<&Path> {
+        self.home.as_deref()
     }
 
     /// Says that the directory is mounted in this image.
@@ -64,7 +83,7 @@ impl Workspace {
         self.image.as_ref()?.files_in_place()
     }
 
-    /// The absolute paths under which the job knows the directory: as `HOME`, and without links. Blocks.
+    /// The absolute paths under which the job knows the directory: with and without links. Blocks.
     #[must_use]
     pub fn places(&self) -> Vec<PathBuf> {
         if self.is_sandboxed {
@@ -167,6 +186,10 @@ impl Workspace {
         let dumpable = rustix::process::dumpable_behavior()?;
         std::thread::scope(|scope| {
             let reading = std::thread::Builder::new().spawn_scoped(scope, || {
+                // R201: the directory that a job names could be, or lead to, that of another job of its user.
+                if self.named.is_some() && !user.is_privileged() {
+                    enclosure::hide_from_this_thread(self.base())?;
+                }
                 limit_thread_to(user)?;
                 // A change of user turns this off for the whole process, which could then not read all of /proc/self.
                 let _ = rustix::process::set_dumpable_behavior(dumpable);
@@ -178,17 +201,20 @@ impl Workspace {
 
     /// Removes the directory now, if it was created and does not last. Blocks.
     pub fn remove(mut self) {
-        if self.created.take().is_some() {
-            directories::remove(&self.fresh);
-        }
+        self.take_created().iter().for_each(|path| directories::remove(path));
+    }
+
+    fn take_created(&mut self) -> Vec<PathBuf> {
+        let fresh = self.created.take().map(|_| std::mem::take(&mut self.fresh));
+        fresh.into_iter().chain(self.home.take()).collect()
     }
 }
 
 impl Drop for Workspace {
     fn drop(&mut self) {
         // Without a runtime the node is ending, and its next start removes the directory.
-        if let (Some(_), Ok(runtime)) = (self.created.take(), tokio::runtime::Handle::try_current()) {
-            let path = std::mem::take(&mut self.fresh);
+        let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
+        for path in self.take_created() {
             drop(runtime.spawn_blocking(move || directories::remove(&path)));
         }
     }

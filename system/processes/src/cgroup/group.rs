@@ -94,12 +94,13 @@ impl Group {
         Self { is_reusable: Cell::new(true), ..self }
     }
 
-    /// Whether that is allowed, and its attempt has left neither a process nor a cgroup in it.
+    /// Whether that is allowed, and its attempt has left no process, cgroup or file in memory in it (R203).
     pub(crate) fn can_be_reused(&self) -> bool {
         let has_no_children = |directory: &PathBuf| directory.metadata().is_ok_and(|about| about.nlink() == 2);
         self.is_reusable.get()
             && self.directories.iter().all(has_no_children)
             && self.directories.last().is_some_and(|directory| files::processes(directory).is_empty())
+            && !self.memory.as_ref().is_some_and(Memory::has_files)
     }
 
     pub(crate) fn entrance(&self) -> io::Result<Entrance> {

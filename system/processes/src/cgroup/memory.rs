@@ -64,6 +64,11 @@ impl Memory {
         Account { shortage, memory_bytes_max: self.number(peak) }
     }
 
+    /// Whether it is charged for files in memory, as in `/dev/shm`, which the kernel can't drop.
+    pub(super) fn has_files(&self) -> bool {
+        self.count("memory.stat", "shmem").is_some_and(|bytes| bytes > 0)
+    }
+
     fn shortage_v1(&self) -> Option<Shortage> {
         self.count("memory.oom_control", "oom_kill").filter(|kills| *kills > 0)?;
         // If a cgroup is out of memory, the alarms of all cgroups below it ring too.

@@ -54,22 +54,29 @@ pub(crate) fn passage(paths: &[PathBuf]) -> Vec<Preparation> {
         }
     }
     let unshare = (!by_closed.is_empty()).then_some(Preparation::Unshare { with_users: false });
-    unshare.into_iter().chain(by_closed.iter().flat_map(|(closed, paths)| reopen(closed, paths))).collect()
+    let empty = |closed: &Path| Preparation::Mount {
+        kind: c"tmpfs".into(),
+        target: c_path(closed),
+        options: c"mode=0711".into(),
+    };
+    unshare
+        .into_iter()
+        .chain(by_closed.iter().flat_map(|(closed, paths)| reopen(closed, empty(closed), paths)))
+        .collect()
 }
 
-fn reopen(closed: &Path, paths: &[PathBuf]) -> Vec<Preparation> {
+/// Covers a directory with a mount, and mounts these paths below it again.
+pub(crate) fn reopen(closed: &Path, cover: Preparation, paths: &[PathBuf]) -> Vec<Preparation> {
     // The current directory stays the covered one, so relative paths still lead into it.
-    let mut preparations = vec![
-        Preparation::Enter { path: c_path(closed) },
-        Preparation::Mount { kind: c"tmpfs".into(), target: c_path(closed), options: c"mode=0711".into() },
-    ];
+    let mut preparations = vec![Preparation::Enter { path: c_path(closed) }, cover];
     let between = paths.iter().flat_map(|path| path.ancestors().skip(1).take_while(|above| *above != closed));
     let between: BTreeSet<&Path> = between.collect();
     preparations.extend(between.into_iter().map(|path| Preparation::Way { path: c_path(path) }));
     preparations.extend(paths.iter().map(|path| Preparation::Bind {
         source: c_path(path.trim_prefix(closed)),
         target: c_path(path),
-        is_directory: path.is_dir(),
+        // The directory of an attempt is not made yet.
+        is_directory: !path.is_file(),
     }));
     preparations
 }

@@ -13,12 +13,12 @@ use quorla_api::Network;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    BIN, CACHE, FILES_FD, INIT, NO_NESTING, PROGRAM_FD, Sandbox, Sandboxes, account_lines,
+    BIN, CACHE, FILES_FD, HOME, INIT, NO_NESTING, PROGRAM_FD, Sandbox, Sandboxes, account_lines,
     machine::{Machine, gpu_devices},
     mounts::Mounts,
     network::{InitLink, NODE_FETCH, NODE_FETCH_SOURCE},
 };
-use crate::{agent::Image, spec::User};
+use crate::{agent::Image, spec::User, sys::Domain};
 
 const OWN: &str = "/.quorla";
 const OWN_PROGRAM: &str = "/.quorla/program";
@@ -55,6 +55,8 @@ pub(crate) enum Preparation {
     Unshare {
         with_users: bool,
     },
+    /// Enters a namespace of its own for the shared memory and queues of System V.
+    UnshareIpc,
     Write {
         path: CString,
         text: String,
@@ -68,6 +70,12 @@ pub(crate) enum Preparation {
     Way {
         path: CString,
     },
+    /// Creates a directory of the warden's user and this group, unless it exists.
+    Shared {
+        path: CString,
+        mode: u32,
+        group: u32,
+    },
     /// Changes the current directory.
     Enter {
         path: CString,
@@ -78,6 +86,13 @@ pub(crate) enum Preparation {
         target: CString,
         is_directory: bool,
     },
+    /// Mounts the source on a target that exists.
+    Cover {
+        source: CString,
+        target: CString,
+    },
+    /// Enters a Landlock domain.
+    Restrict(Domain),
     Mount {
         kind: CString,
         target: CString,
@@ -141,7 +156,7 @@ impl Planner<'_> {
         machine.links.iter().for_each(|(path, target)| self.mount("--symlink", target, path));
         machine.hidden.iter().for_each(|path| self.add([Path::new("--tmpfs"), path]));
         self.add(["--perms", "1777", "--tmpfs", "/tmp", "--symlink", "/tmp", "/var/tmp"]);
-        let [user, group] = account_lines(self.sandbox.ids());
+        let [user, group] = account_lines(self.sandbox.ids(), self.sandbox.home_inside(None));
         self.create("/etc/passwd", "0644", user);
         self.create("/etc/group", "0644", group);
     }
@@ -174,7 +189,7 @@ impl Planner<'_> {
             Network::Host => {
                 ["/etc/hosts", "/etc/resolv.conf"].into_iter().for_each(|path| self.mount("--ro-bind-try", path, path))
             }
-            Network::None | Network::Cluster => {
+            Network::None | Network::Cluster | Network::Public => {
                 // Java, MPI and others look up the name of their own host when they start.
                 let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
                 self.create("/etc/hosts", "0644", format!("127.0.0.1 localhost {host}\n::1 localhost\n"));
@@ -195,7 +210,7 @@ impl Planner<'_> {
         }
         let words: Vec<&str> = loader(machine).chain([OWN_PROGRAM]).collect();
         self.create(&format!("{BIN}/quorla"), "0755", format!("#!/bin/sh\nexec {} \"$@\"\n", words.join(" ")));
-        if self.sandbox.network == Network::Cluster {
+        if self.sandbox.network.has_proxy() {
             self.create(NODE_FETCH, "0644", NODE_FETCH_SOURCE.to_owned());
         }
     }
@@ -216,6 +231,10 @@ impl Planner<'_> {
         if let Some(cache) = cache {
             let source = self.mounts.directory(cache);
             self.mount("--bind", source, CACHE);
+        }
+        if let Some(home) = self.sandbox.home {
+            let source = self.mounts.directory(home);
+            self.mount("--bind", source, HOME);
         }
     }
 
@@ -243,6 +262,6 @@ fn loader(machine: &Machine) -> impl Iterator<Item = &'static str> + use<> {
     machine.libraries.loader.as_ref().map(|_| [OWN_LOADER, "--library-path", OWN_LIBRARIES]).into_iter().flatten()
 }
 
-pub(super) fn c_path(path: impl AsRef<OsStr>) -> CString {
+pub(crate) fn c_path(path: impl AsRef<OsStr>) -> CString {
     CString::new(path.as_ref().as_bytes()).expect("a path has no NUL byte")
 }

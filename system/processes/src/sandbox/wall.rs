@@ -60,10 +60,10 @@ type Rules = BTreeMap<i64, Vec<SeccompRule>>;
 impl Wall {
     /// That of a program whose options have the default limits that cgroups enforce here.
     pub(crate) fn of(options: &ProgramOptions) -> Self {
-        let needs_limit = options.has_stronger_defaults() && options.limits.processes.is_none();
+        let needs_limit = options.has_default_limits() && options.limits.processes.is_none();
         let can_limit = || counts_by_namespace(&rustix::system::uname().release().to_string_lossy());
         Self {
-            is_filtered: options.is_filtered(),
+            is_filtered: options.is_filtered_in_sandbox(),
             processes: (needs_limit && can_limit()).then_some(SANDBOX_PROCESSES_DEFAULT),
         }
     }

@@ -15,7 +15,7 @@ use crate::{
 
 /// Spares kept for later; as many as attempts are likely to run at once.
 const SPARES_MAX: usize = 64;
-/// A longer attempt may have left much memory in its group, such as files in `/dev/shm`, which would count against the next one.
+/// A longer attempt may have left much memory in its group, such as cached files, which would count against the next one.
 const SHORT_MS: u64 = 1_000;
 
 pub(super) struct Groups {

@@ -13,7 +13,7 @@ use quorla_processes::{
     cgroup::CgroupSettings,
     outcome::{ProcessOutcome, Tail},
     spec::{Identity, ProcessSpec},
-    users::Users,
+    users::{DefaultUser, Users},
 };
 
 pub(crate) fn boot_ms() -> u64 {
@@ -76,7 +76,7 @@ pub(crate) fn settings(scratch: &Scratch) -> Settings {
         attempts_max: 256,
         cgroups: cgroups(),
         users: Users::AnyButRoot,
-        default_user: None,
+        default_user: DefaultUser::Own,
         path: None,
         settle_max: SETTLE_MAX,
         lease: Duration::from_secs(60),

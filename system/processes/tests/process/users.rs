@@ -6,7 +6,7 @@ use quorla_processes::{
     agent::{ProcessAgent, ProcessError, Settings, SpecRefusal},
     outcome::{Exit, SpawnFailureKind},
     spec::ProcessSpec,
-    users::Users,
+    users::{DefaultUser, Users},
 };
 
 use super::{
@@ -117,7 +117,8 @@ async fn who_names_nobody_runs_as_the_default_user_whoever_may_be_named() {
         return;
     }
     let setting = setting_with(|settings| {
-        (settings.users, settings.default_user) = (Users::Listed(vec!["1:1".into()]), Some("nobody".into()));
+        (settings.users, settings.default_user) =
+            (Users::Listed(vec!["1:1".into()]), DefaultUser::Named("nobody".into()));
     })
     .await;
     assert_eq!(text(&setting.run(program("id", &["-u"])).await.stdout), "65534\n");
@@ -130,7 +131,7 @@ async fn an_agent_whose_default_user_is_not_there_does_not_start() {
         return;
     }
     let scratch = Scratch::new();
-    let settings = Settings { default_user: Some("no-such-user".into()), ..settings(&scratch) };
+    let settings = Settings { default_user: DefaultUser::Named("no-such-user".into()), ..settings(&scratch) };
     let started = ProcessAgent::start(role("warden", "process::warden_role"), settings).await;
     assert!(matches!(started, Err(ProcessError::Refused(SpecRefusal::UserIsUnknown(_)))));
 }

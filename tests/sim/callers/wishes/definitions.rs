@@ -118,7 +118,12 @@ impl World {
 }
 
 fn change(request: Request, name: &str, change: DefinitionChange) -> ClientRequest {
-    let command =
-        DefinitionCommand::Change { request: request.clone(), name: name.to_owned(), change, first_due: None };
+    let command = DefinitionCommand::Change {
+        request: request.clone(),
+        name: name.to_owned(),
+        change,
+        first_due: None,
+        if_version: None,
+    };
     ClientRequest::Definition { request, command: Box::new(command) }
 }

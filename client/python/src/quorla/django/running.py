@@ -48,6 +48,7 @@ def offer_tasks(worker: Worker, backend: Backend) -> Worker:
             retry_on=RetryOn.of(given.get("retry_on", ())),
             middleware=worker._middleware,
             schedule=options.schedule(given),
+            trials=given.get("trials", False),
         )
         offer.task = task
         if offer.schedule and not _binds(task, [None] * _has_job_parameter(task), {}):

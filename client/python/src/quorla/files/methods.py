@@ -40,8 +40,8 @@ class FileMethods:
     def put_files(self, source: Source, *, name: str | None = None, ignore: bool = True) -> Files:
         """Uploads a directory, or a dict of paths and their content. Only what the cluster lacks is sent.
 
-        With `name`, the set becomes the newest version of that name. With `ignore`, a directory's `.git`, `.env*`, and
-        what `.gitignore` or `.quorlaignore` names are skipped.
+        With `name`, the set becomes the newest version of that name. With `ignore`, a directory's `.git`, `.env*`,
+        credentials, and what git or `.quorlaignore` excludes, are skipped.
         """
         files = Draft(self._store, ignore=ignore).add_source(source).upload()
         if name is not None:

@@ -1,4 +1,4 @@
-"""What an upload skips. `.quorlaignore` decides first, then `.git`, `.env*` and `.DS_Store`, then what git ignores.
+"""What an upload skips. `.quorlaignore` decides first, then `.git`, `.env*`, credentials, and what git ignores.
 
 A line that can't do what it seems to is refused in `.quorlaignore`, and has a warning in git's files.
 """
@@ -9,6 +9,8 @@ import codecs
 import logging
 import os
 import re
+import subprocess
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -18,7 +20,39 @@ from quorla.text import decode
 
 RULES_BYTES_MAX = 1 << 20
 GITIGNORE, EXCLUDE, QUORLAIGNORE = ".gitignore", ".git/info/exclude", ".quorlaignore"
+GLOBAL = "git's global rules"
+CREDENTIALS = (
+    ".aws/credentials",
+    ".aws/sso/cache",
+    ".azure/msal_token_cache.json",
+    ".cache/huggingface/token",
+    ".cargo/credentials",
+    ".cargo/credentials.toml",
+    ".claude/.credentials.json",
+    ".codex/auth.json",
+    ".config/containers/auth.json",
+    ".config/gcloud/application_default_credentials.json",
+    ".config/gcloud/credentials.db",
+    ".config/gh/hosts.yml",
+    ".config/git/credentials",
+    ".config/rclone/rclone.conf",
+    ".docker/config.json",
+    ".gem/credentials",
+    ".git-credentials",
+    ".gnupg",
+    ".kube/config",
+    ".my.cnf",
+    ".netrc",
+    ".pgpass",
+    ".pypirc",
+    ".ssh",
+    ".terraform.d/credentials.tfrc.json",
+    ".vault-token",
+)
+"""The files and directories in which tools keep credentials, as seen from `HOME`."""
 
+_CREDENTIAL_ENDS = tuple(os.fsencode(os.path.normpath(f"/{path}")) for path in CREDENTIALS)
+_NPM_LOGIN = re.compile(rb"(?m)^[^=\n]*(_auth|_authToken|_password)[ \t]*=(?!.*\$\{).*\S")
 _UNSEEN = re.compile(r"[\s\x1a\u200b-\u200d\u2060\ufeff]*")
 
 
@@ -41,28 +75,34 @@ class _RuleFile(NamedTuple):
 class Rules(NamedTuple):
     """The rules of a directory and of those above it, the deepest first. Paths are absolute, and have no links."""
 
+    root: bytes
+    of_user: tuple[_RuleFile, ...]
+    of_git: tuple[_RuleFile, ...]
     own: tuple[_RuleFile, ...] = ()
-    of_git: tuple[_RuleFile, ...] = ()
 
     @classmethod
     def above(cls, root: bytes) -> Rules:
-        """The rules of the directories above `root`, if it is inside of a git repository."""
+        """Git's global rules, and those of the directories above `root` if it is inside of a git repository."""
         chain = [root, *map(os.fsencode, Path(os.fsdecode(root)).parents)]
         top = next((index for index, path in enumerate(chain) if os.path.lexists(os.path.join(path, b".git"))), 0)
-        rules = cls()
+        path = _global_rules(chain[top])
+        of_user = _read(chain[top], GLOBAL, path) if os.path.isfile(path) else ()
+        rules = cls(root, of_user, of_git=of_user)
         for index in range(top, 0, -1):
             rules = rules.enter(chain[index])
             # A user who names a directory that git ignores, such as `dist`, wants all of it.
             if rules._git_skips(chain[index - 1], True):
-                rules = cls(rules.own)
+                rules = rules._replace(of_git=())
         return rules
 
     def enter(self, directory: bytes) -> Rules:
-        """These rules, and those of a directory. Git's rules end at another repository."""
-        git = _repository(directory)
-        above = _read(directory, EXCLUDE, os.path.join(git, b"info/exclude")) if git else self.of_git
+        """These rules, and those of a directory. Git's rules begin again at another repository."""
+        above = self.of_git
+        if git := _repository(directory):
+            of_user = tuple(file._replace(directory=directory) for file in self.of_user)
+            above = _read(directory, EXCLUDE, os.path.join(git, b"info/exclude")) + of_user
         own, of_git = (_read(directory, it, os.path.join(directory, it.encode())) for it in (QUORLAIGNORE, GITIGNORE))
-        return Rules(own + self.own, of_git + above)
+        return self._replace(own=own + self.own, of_git=of_git + above)
 
     def skips(self, path: bytes, is_directory: bool) -> str | None:
         """Why a path is skipped, if it is."""
@@ -70,14 +110,34 @@ class Rules(NamedTuple):
             if (verdict := file.verdict(path, is_directory)) is not None:
                 return QUORLAIGNORE if verdict else None
         name = os.path.basename(path)
-        is_private = name in (b".git", b".DS_Store") or name.startswith(b".env")
-        return "by default" if is_private else self._git_skips(path, is_directory)
+        if name in (b".git", b".DS_Store") or name.startswith(b".env"):
+            return "by default"
+        # Only the part below the root counts, so a user who names `.aws` gets its files.
+        is_known = path.endswith(_CREDENTIAL_ENDS, len(self.root.rstrip(b"/")))
+        if is_known or (name == b".npmrc" and _has_npm_login(path)):
+            return "credentials"
+        return self._git_skips(path, is_directory)
 
     def _git_skips(self, path: bytes, is_directory: bool) -> str | None:
         for file in self.of_git:
             if (verdict := file.verdict(path, is_directory)) is not None:
                 return file.name if verdict else None
         return None
+
+
+def _has_npm_login(path: bytes) -> bool:
+    """Many projects have an `.npmrc` with only settings, or with `${NPM_TOKEN}`."""
+    return os.path.isfile(path) and os.access(path, os.R_OK) and _NPM_LOGIN.search(_bytes_of(path)) is not None
+
+
+def _global_rules(directory: bytes) -> bytes:
+    """The file with the user's global rules. Git itself is asked, because its configuration has several files."""
+    with suppress(OSError, subprocess.CalledProcessError):
+        command = ["git", "config", "--path", "core.excludesFile"]
+        answer = subprocess.run(command, cwd=directory, stdin=subprocess.DEVNULL, capture_output=True, check=True)
+        return os.path.join(directory, answer.stdout.rstrip())
+    config = os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config")
+    return os.fsencode(os.path.join(config, "git/ignore"))
 
 
 def _repository(directory: bytes) -> bytes | None:

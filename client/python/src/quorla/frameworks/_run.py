@@ -219,7 +219,7 @@ class Run:
         """
         if within_step.get():
             return work()
-        if self.will_replay(name):
+        if self.job.is_trial or self.will_replay(name):
             return codec.read(self.step(name, lambda: codec.write(work())))
         with _Unrecorded(self, name) as unrecorded:
             result = work()
@@ -238,7 +238,7 @@ class Run:
 
         if within_step.get():
             return await work()
-        if self.will_replay(name):
+        if self.job.is_trial or self.will_replay(name):
             return codec.read(await self.async_step(name, written))
         with _Unrecorded(self, name) as unrecorded:
             result = await work()

@@ -205,16 +205,25 @@ def _message_events(_: Json, message: Json) -> Iterator[Json]:
     yield {"type": "message_stop"}
 
 
-COUNT_TOKENS = "messages/count_tokens"
+def _compaction(body: Json, said: Any) -> Json:
+    response = _response(body, said)
+    item = {"type": "compaction", "id": _id("cmp_"), "encrypted_content": _split(said)[0] or ""}
+    return {**response, "object": "response.compaction", "output": [item]}
+
+
+def _count(body: Json, _: Any) -> Json:
+    return {"input_tokens": _tokens(body)[0]}
+
+
+_INCIDENTAL = ("prompt_cache_key", "metadata", "client_metadata")
+_STATE = ("previous_response_id", "conversation", "prompt", "background")
+COUNTS_OF_TOKENS = ("messages/count_tokens", "responses/input_tokens")
 FORMATS = {
     "chat/completions": Format(_completion, _chunks),
     "embeddings": Format(_embeddings),
-    "responses": Format(
-        _response,
-        _response_events,
-        incidental=("prompt_cache_key", "metadata", "client_metadata"),
-        state=("previous_response_id", "conversation", "prompt", "background"),
-    ),
-    "messages": Format(_message, _message_events, incidental=("metadata",), state=("container", "thread")),
-    COUNT_TOKENS: Format(lambda body, _: {"input_tokens": _tokens(body)[0]}, state=("container", "thread")),
+    "responses": Format(_response, _response_events, incidental=_INCIDENTAL, state=_STATE),
+    "responses/compact": Format(_compaction, incidental=_INCIDENTAL, state=_STATE),
+    "responses/input_tokens": Format(_count, state=_STATE),
+    "messages": Format(_message, _message_events, incidental=("metadata",), state=("thread",)),
+    "messages/count_tokens": Format(_count, state=("thread",)),
 }

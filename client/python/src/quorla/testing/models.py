@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorla.models import turn_of
 from quorla.testing.fakes import Fake
-from quorla.testing.formats import COUNT_TOKENS, FORMATS
+from quorla.testing.formats import COUNTS_OF_TOKENS, FORMATS
 from quorla.testing.record import Json, ModelRequest, Record
 
 if TYPE_CHECKING:
@@ -30,6 +30,8 @@ _PATH = re.compile(r"/v1(?:/jobs/(?P<job>[^/]+)/attempts/(?P<fence>\d+)(?:/v1)?)
 
 class ModelError(Exception):
     """An error in place of an answer. The client raises its own exception for the status."""
+
+    _is_in_stream = False
 
     def __init__(self, status: int = 502, message: str = "no provider answered", code: str = "providers_failed"):
         super().__init__(message)
@@ -96,7 +98,7 @@ class Models:
         name = body.get("model", "")
         if name not in self.fakes:
             raise ModelError(404, f"there is no model {name!r}: use cluster.model({name!r}, ...)", "model_not_found")
-        if route == COUNT_TOKENS:
+        if route in COUNTS_OF_TOKENS:
             return FORMATS[route].answer(body, None)
         fake = self.fakes[name]
         said = asyncio.run(fake.awaited(body)) if fake.is_async else fake.plain(body)
@@ -116,7 +118,11 @@ class _Handler(BaseHTTPRequestHandler):
         except Exception as raised:
             error = raised if isinstance(raised, ModelError) else ModelError(500, repr(raised), "script_failed")
             told = {"message": str(error), "type": "api_error", "param": None, "code": error.code}
-            self._send(error.status, "application/json", json.dumps({"type": "error", "error": told}))
+            if error._is_in_stream:
+                event = json.dumps({**told, "type": "error", "sequence_number": 0, "error": told})
+                self._send(200, "text/event-stream", f"event: error\ndata: {event}\n\n")
+            else:
+                self._send(error.status, "application/json", json.dumps({"type": "error", "error": told}))
 
     do_GET = do_POST
 

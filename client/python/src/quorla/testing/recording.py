@@ -184,7 +184,9 @@ class Recording:
                 self._is_new(where, "the export has no such request")
         if found and found["failure"]:
             told = _value(found["failure"]["details"])
-            raise ModelError(told["status"], told["error"].get("message", ""), told["error"].get("code"))
+            error = ModelError(told["status"], told["error"].get("message", ""), told["error"].get("code"))
+            error._is_in_stream = told.get("is_in_stream", False)
+            raise error
         answer: Json = _value(found["result"]) if found else {}
         if "not_recorded" in answer:
             self._replay.differs(where, "its answer was not recorded, because the models were private")

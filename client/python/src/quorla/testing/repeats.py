@@ -29,6 +29,8 @@ def retry(node: Node, job: Record, asked: Json | None) -> Json:
     if asked.get("latest"):
         raise invalid(f"retry the job {job.name}: only a whole run of a definition has a latest version")
     _check_undo(job)
+    if earlier := job.links.get("retried_by"):
+        raise invalid(f"retry the job {job.name}: it was retried already, as {earlier}")
     new = Record(dict(job.request), node.now, earlier=job.steps_left_behind(), undoes=job.failed_to_undo)
     if asked.get("input") is not None:
         new.request.update(stdin=to_json(asked["input"]) if job.function else asked["input"], large_input=None)
@@ -50,7 +52,11 @@ def retry(node: Node, job: Record, asked: Json | None) -> Json:
     new.request.update({"budget": asked["budget"]} if asked.get("budget") else {})
     new.reruns_before = node.fence + 1 if asked.get("rerun_failures") else 0
     new.links["retry_of"] = job.id
-    return {"job_id": node.accept(new, is_repeat=True).id, "existing": False}
+    accepted = node.accept(new, is_repeat=True)
+    # R224
+    if not job.has_succeeded:
+        job.links["retried_by"] = accepted.id
+    return {"job_id": accepted.id, "existing": False}
 
 
 def _check_take_over(node: Node, job: Record, kept: list[Slot]) -> None:

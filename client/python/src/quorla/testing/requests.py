@@ -16,7 +16,7 @@ ATTEMPTS_MAX = 100
 _NOT_IN_NAMES = re.compile(r"(?![\w ./:-])[\0-\x7f]")
 _FIXED_SET = re.compile(r"[0-9a-f]{64}$|job:|\+")
 _NOT_CACHED = "one of its steps uses a secret, a named file set or image, or the state of a key, which can change"
-_NETWORKS = ("host", "none", "cluster")
+_NETWORKS = ("host", "none", "cluster", "public")
 _FIELDS = {"command", "function", "files", "save", "large_input", "input_sets", "explicit", "budget"}
 _TERMS = ("command", "env", "secrets", "working_directory", "run_as", "constraints", "files", "save", "large_input")
 
@@ -148,9 +148,9 @@ def _check(request: Json) -> None:
         "it has a key and a workspace": request.get("workspace") and key,
         "only commands have a sandbox; a function runs in its worker": is_sandboxed(request)
         and request.get("function"),
-        'its network is "host", "none", "cluster" or a list of hosts': not is_listed and network not in _NETWORKS,
-        "`allow_functions` needs the network `cluster` or a list of hosts": request.get("allow_functions")
-        and network in ("host", "none"),
+        'its network is "host", "none", "cluster", "public" or a list': not is_listed and network not in _NETWORKS,
+        "`allow_functions` needs a sandbox with a network": request.get("allow_functions")
+        and (network == "none" or (network == "host" and not (request.get("sandbox") or request.get("seccomp")))),
         "its name may have letters, digits, spaces and . _ - / :": _NOT_IN_NAMES.search(request.get("name") or ""),
     }
     for why, applies in faults.items():

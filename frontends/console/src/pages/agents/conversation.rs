@@ -2,10 +2,10 @@
 
 use futures::future::join_all;
 use maud::{Markup, html};
-use quorla_client::{ErrorBody, ErrorCode, JobState, JobValue, JobView, json};
+use quorla_client::{ErrorBody, ErrorCode, JobId, JobState, JobValue, JobView, StateVersion, json};
 
 use crate::{
-    action::Action,
+    action::{Action, seen::state_change},
     pages::job::values,
     parts::{cut, job_link, number, state_words, text},
     visit::Visit,
@@ -16,8 +16,13 @@ const MESSAGE_CHARS_MAX: usize = 2_000;
 /// A longer value is cut anyway, so it is not worth parsing.
 const PARSED_BYTES_MAX: usize = 64 << 10;
 
-/// `calls` are in their order, and `kept` is the number of all calls.
-pub(super) async fn section(visit: &Visit, calls: &[&JobView], kept: u64) -> Result<Markup, ErrorBody> {
+/// `calls` are in their order, and `kept` is the number of all calls. What people did to the state is among `versions`.
+pub(super) async fn section(
+    visit: &Visit,
+    calls: &[&JobView],
+    kept: u64,
+    versions: &[StateVersion],
+) -> Result<Markup, ErrorBody> {
     let inputs = join_all(calls.iter().map(|call| values::input(visit, call.id))).await;
     let mut turns = Vec::new();
     for (call, input) in calls.iter().zip(inputs) {
@@ -27,6 +32,18 @@ pub(super) async fn section(visit: &Visit, calls: &[&JobView], kept: u64) -> Res
             input => turns.push((call, input?)),
         }
     }
+    let began_ms = |call: &JobView| call.started_ms.or(call.ended_ms).unwrap_or(u64::MAX);
+    let since_ms = turns.first().map_or(0, |(call, _)| began_ms(call));
+    let mut changes =
+        versions.iter().rev().filter(|version| version.job.is_none() && version.at_ms >= since_ms).peekable();
+    let mut items = Vec::new();
+    for (call, input) in &turns {
+        while let Some(version) = changes.next_if(|version| version.at_ms < began_ms(call)) {
+            items.push(change(visit, version));
+        }
+        items.push(turn(visit, call, input.as_ref()));
+    }
+    items.extend(changes.map(|version| change(visit, version)));
     Ok(html! {
         @if !turns.is_empty() {
             section id="calls" {
@@ -35,10 +52,14 @@ pub(super) async fn section(visit: &Visit, calls: &[&JobView], kept: u64) -> Res
                 @if turns.iter().any(|(_, input)| input.is_none()) {
                     p.dim { "Without the permission for inputs, you see only what the agent has answered to others." }
                 }
-                ol.conversation { @for (call, input) in &turns { (turn(visit, call, input.as_ref())) } }
+                ol.conversation { @for item in &items { (item) } }
             }
         }
     })
+}
+
+fn change(visit: &Visit, version: &StateVersion) -> Markup {
+    html! { li.held id={ "change-" (version.version) } { (state_change(version)) " at " (visit.clock.at(version.at_ms)) "." } }
 }
 
 fn turn(visit: &Visit, call: &JobView, input: Option<&JobValue>) -> Markup {
@@ -54,18 +75,19 @@ fn turn(visit: &Visit, call: &JobView, input: Option<&JobValue>) -> Markup {
             @if let Some(input) = input {
                 div.asked {
                     span.hide { "Input: " }
-                    @if let Some(value) = &input.value { (message(value.as_bytes())) } @else { (job_link(call.id, "A large input")) }
+                    @if let Some(value) = &input.value { (message(call.id, value.as_bytes())) } @else { (job_link(call.id, "A large input")) }
                 }
             }
             div.answered {
                 span.hide { "Result: " }
                 @match &call.result {
                     _ if is_large => (job_link(call.id, "A large result")),
-                    Some(result) if call.state == JobState::Succeeded => (message(result.as_bytes())),
+                    Some(result) if call.state == JobState::Succeeded => (message(call.id, result.as_bytes())),
                     _ => {
                         b class=(class) { (words) }
                         @if let Some(reason) = &call.reason { ": “" (text(reason)) "”" }
-                        @if call.state.is_ended() && call.state != JobState::Succeeded {
+                        @if let Some(retry) = call.retried_by { " It was " (job_link(retry, "retried")) "." }
+                        @else if call.state.is_ended() && call.state != JobState::Succeeded {
                             div.row { (Action::Retry { job: call.id }.button(visit, "Retry", false)) }
                         }
                     }
@@ -76,13 +98,15 @@ fn turn(visit: &Visit, call: &JobView, input: Option<&JobValue>) -> Markup {
 }
 
 /// A string is shown as its text, and other JSON with one member on each line.
-fn message(bytes: &[u8]) -> Markup {
+fn message(call: JobId, bytes: &[u8]) -> Markup {
     let bytes = &bytes[..bytes.len().min(PARSED_BYTES_MAX)];
-    match serde_json::from_slice::<String>(bytes) {
-        Ok(words) => html! { bdi { (cut(&words, MESSAGE_CHARS_MAX)) } },
-        Err(_) => {
-            let laid_out = json::laid_out(bytes);
-            html! { code { bdi { (cut(&String::from_utf8_lossy(laid_out.as_deref().unwrap_or(bytes)), MESSAGE_CHARS_MAX)) } } }
-        }
+    let words = serde_json::from_slice::<String>(bytes).ok();
+    let is_code = words.is_none();
+    let whole = words
+        .unwrap_or_else(|| String::from_utf8_lossy(json::laid_out(bytes).as_deref().unwrap_or(bytes)).into_owned());
+    let shown = cut(&whole, MESSAGE_CHARS_MAX);
+    html! {
+        @if is_code { code { bdi { (shown) } } } @else { bdi { (shown) } }
+        @if shown != whole { " " (job_link(call, "Read all of it")) }
     }
 }

@@ -188,6 +188,7 @@ impl Editing {
             | Op::Download
             | Op::Review
             | Op::Rebase
+            | Op::TakeNewest
             | Op::Apply
             | Op::ApplyAnyway => return Ok(()),
         };

@@ -7,7 +7,7 @@ use quorla_client::{
 };
 
 use crate::{
-    pages::{costs::money, definitions, files, models},
+    pages::{costs, definitions, files, models},
     parts::{
         agent_address, definition_link, fact, function_link, job_address, job_link, number, queue_link, state, text,
     },
@@ -27,7 +27,7 @@ pub(super) async fn aside(visit: &Visit, job: &JobView) -> Result<Markup, ErrorB
         None => Vec::new(),
     };
     let others: Vec<_> = runs.iter().filter(|run| run.job.id != job.id).take(RUNS_SHOWN_MAX).collect();
-    let retry = runs.iter().find(|run| run.job.id == job.id).and_then(|run| run.retried_by);
+    let retry = job.retried_by.or_else(|| runs.iter().find(|run| run.job.id == job.id)?.retried_by);
     Ok(html! {
         section id="facts" {
             h2 { "This job" }
@@ -50,7 +50,7 @@ pub(super) async fn aside(visit: &Visit, job: &JobView) -> Result<Markup, ErrorB
                         dt { (attempt.number) " at " (clock.at(attempt.assigned_ms)) }
                         dd title=[&attempt.reason] {
                             (attempt.outcome.as_str().replace('_', " ")) " on " (text(&attempt.node))
-                            @if let Some(cost) = &attempt.cost { ", cost " (money(cost.amount)) }
+                            @if let Some(cost) = &attempt.cost { ", cost " (costs::cost(cost)) }
                         }
                     }
                 }
@@ -96,9 +96,10 @@ fn facts(visit: &Visit, job: &JobView) -> Markup {
         }
         (fact("Queue", queue_link(&job.queue)))
         @if let Some(cost) = &job.cost {
-            (fact("Cost", html! { (money(cost.amount)) @if cost.estimated_requests > 0 { ", " (money(cost.estimated)) " estimated" } }))
+            (fact("Cost", costs::cost(cost)))
             @if cost.input_tokens + cost.output_tokens > 0 {
-                (fact("Tokens", format!("{} in, {} out", number(cost.input_tokens), number(cost.output_tokens))))
+                @let at_most = if cost.estimated_requests > 0 { "at most " } else { "" };
+                (fact("Tokens", format!("{at_most}{} in, {} out", number(cost.input_tokens), number(cost.output_tokens))))
             }
         }
         @if let Some(budget) = terms.and_then(|terms| terms.budget.as_ref()) { (fact("Budget", budget.to_string())) }

@@ -1,14 +1,16 @@
 //! The steps and tasks of a job as a tree, with a bar for the time of each.
 
+use std::ops::Range;
+
 use futures::{FutureExt as _, future::BoxFuture};
 use maud::{Markup, html};
 use quorla_client::{
-    ErrorBody, JobId, JobPhase, JobState, JobSummary, JobView, ListQuery, Reply, Request, RunStepState, RunStepView,
-    StepKind, StepReply, StepRequest, StepsQuery, TaskCounts,
+    Cost, ErrorBody, JobId, JobPhase, JobState, JobSummary, JobView, ListQuery, Reply, Request, RunStepState,
+    RunStepView, StepKind, StepReply, StepRequest, StepsQuery, TaskCounts,
 };
 
 use crate::{
-    pages::{costs::money, jobs},
+    pages::{costs, jobs},
     parts::{address, began_ms, count, job_link, state, state_words, text, took},
     time::{Clock, span},
     visit::{READ, Visit, ask},
@@ -28,6 +30,8 @@ const WIDTH: u64 = 1_000;
 pub(super) struct Steps {
     rows: Vec<Row>,
     is_cut: bool,
+    /// The numbers of the job's direct steps that are shown.
+    own: Range<u32>,
 }
 
 #[derive(Default)]
@@ -44,11 +48,14 @@ pub(super) struct Row {
     /// For the row that stands for all tasks of an array: that array.
     tasks_of: Option<JobId>,
     /// What its job has spent.
-    cost: Option<quorla_client::Money>,
+    cost: Option<Cost>,
+    /// For an undo that has not succeeded: whether its retry has.
+    is_mended: bool,
 }
 
 impl Steps {
-    pub(super) async fn read(visit: &Visit, job: &JobView) -> Result<Self, ErrorBody> {
+    /// Of the job's direct steps, it reads the last ones before the number `until`.
+    pub(super) async fn read(visit: &Visit, job: &JobView, until: Option<u32>) -> Result<Self, ErrorBody> {
         let mut steps = Self::default();
         for step in &job.run_steps {
             let title = format!("step {}", step.name);
@@ -57,14 +64,16 @@ impl Steps {
                 title,
                 job: step.job.clone(),
                 remark: remark(step),
-                cost: step.cost.as_ref().map(|cost| cost.amount),
+                cost: step.cost.as_deref().copied(),
                 ..Row::default()
             });
             match &step.job {
                 Some(JobSummary { id, tasks: Some(tasks), .. }) => {
                     steps.add_tasks(visit, *id, tasks, Some(&step.name)).await?
                 }
-                Some(job) if job.attempts > 0 && !steps.is_full() => steps.add_requested(visit, job.id, 0, 1).await?,
+                Some(job) if job.attempts > 0 && !steps.is_full() => {
+                    steps.add_requested(visit, job.id, 0..u32::MAX, 1).await?
+                }
                 _ => {}
             }
         }
@@ -73,9 +82,10 @@ impl Steps {
         }
         if job.steps > 0 {
             // The last steps are those that run, ask or have failed.
-            let from = job.steps.saturating_sub(OWN_STEPS_MAX);
-            steps.is_cut = from > 0;
-            steps.add_requested(visit, job.id, from, 0).await?;
+            let until = until.unwrap_or(job.steps).clamp(1, job.steps);
+            steps.own = until.saturating_sub(OWN_STEPS_MAX)..until;
+            let numbers = steps.own.clone();
+            steps.add_requested(visit, job.id, numbers, 0).await?;
         }
         Ok(steps)
     }
@@ -92,13 +102,13 @@ impl Steps {
         &'s mut self,
         visit: &'s Visit,
         job: JobId,
-        from: u32,
+        numbers: Range<u32>,
         level: usize,
     ) -> BoxFuture<'s, Result<(), ErrorBody>> {
         async move {
-            let request = Request::Step(StepRequest::List(StepsQuery { job, from, read: READ }));
+            let request = Request::Step(StepRequest::List(StepsQuery { job, from: numbers.start, read: READ }));
             for step in ask!(visit, request, Reply::Step(StepReply::List(page)) => page.steps) {
-                if level > 0 && self.is_full() {
+                if !numbers.contains(&step.number) || (level > 0 && self.is_full()) {
                     break;
                 }
                 let name = if step.count == 0 { step.name } else { format!("{} {}", step.name, step.count + 1) };
@@ -109,12 +119,13 @@ impl Steps {
                     level,
                     remark: kind(step.kind).map(str::to_owned),
                     wall_ms: step.wall_ms,
-                    cost: step.cost.map(|cost| cost.amount),
+                    cost: step.cost.map(|cost| *cost),
+                    is_mended: step.is_mended,
                     job: Some(step.job),
                     ..Row::default()
                 });
                 if step.steps > 0 && !self.is_full() {
-                    self.add_requested(visit, id, 0, level + 1).await?;
+                    self.add_requested(visit, id, 0..u32::MAX, level + 1).await?;
                 }
             }
             Ok(())
@@ -201,13 +212,14 @@ impl Steps {
                         } }
                         tbody { @for row in &self.rows { (row.render(clock, from, length)) } }
                     }
-                    @if self.is_cut {
-                        p {
-                            small {
-                                "Earlier or nested steps are left out. " code { "GET /v1/jobs/ID/steps" } " lists all."
-                            }
+                    @if self.own.start > 0 || self.own.end < job.steps {
+                        p.row id="other-steps" {
+                            @let link = |until: &str| address("/console/job", &[("id", &job.id.to_string()), ("until", until)]);
+                            @if self.own.start > 0 { a href=(link(&self.own.start.to_string())) { "Earlier steps" } }
+                            @if self.own.end < job.steps { a href=(link("")) { "Latest steps" } }
                         }
                     }
+                    @if self.is_cut { p { small { "Some nested steps are left out. The page of a step has its own." } } }
                 }
             }
         }
@@ -226,14 +238,15 @@ impl Row {
                     @else { (text(&self.name)) }
                 }
                 td.dim {
-                    @if let Some(job) = &self.job { (state(job)) @if self.remark.is_some() { ", " } }
+                    @if let Some(job) = &self.job {
+                        @if self.is_mended { "succeeded in a retry" } @else { (state(job)) } @if self.remark.is_some() { ", " } }
                     @if let Some(remark) = &self.remark { (text(remark)) }
                     @if let Some(job) = self.job.as_ref().filter(|job| job.attempts > 1) {
                         ", attempt " (job.attempts)
                     }
-                    @if let Some(cost) = self.cost { ", cost " (money(cost)) }
+                    @if let Some(cost) = &self.cost { ", cost " (costs::cost(cost)) }
                 }
-                td.bar { @if let Some(job) = &self.job { (bar(clock, job, self.wall_ms, from, length)) } }
+                td.bar { @if let Some(job) = self.job.as_ref().filter(|_| !self.is_mended) { (bar(clock, job, self.wall_ms, from, length)) } }
                 td.n.top {
                     @if let Some(ms) = self.wall_ms { (span(ms)) } @else if let Some(job) = &self.job { (took(clock, job)) }
                 }

@@ -9,7 +9,7 @@ use quorla_client::{
 use crate::{
     download,
     pages::files::file_link,
-    parts::{BLOCK_BYTES_MAX, address, block, download_link},
+    parts::{BLOCK_BYTES_MAX, address, block, block_or_download},
     visit::{READ, Visit, ask},
 };
 
@@ -109,5 +109,5 @@ fn laid_out(label: &str, bytes: &[u8], download: &str, job: JobId) -> Markup {
     let short = Some(bytes).filter(|bytes| bytes.len() <= BLOCK_BYTES_MAX);
     let laid_out = short.and_then(json::laid_out);
     let bytes = laid_out.as_deref().unwrap_or(bytes);
-    html! { (block(label, bytes)) (download_link(bytes, &address(download, &[("job", &job.to_string())]))) }
+    block_or_download(label, bytes, &address(download, &[("job", &job.to_string())]))
 }

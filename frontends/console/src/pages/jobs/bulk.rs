@@ -11,7 +11,8 @@ use super::{filter::Filter, list};
 use crate::{
     action::Action,
     layout::Page,
-    parts::{columns, count, hidden, job_link, number, sentence, state_words},
+    pages::stuck,
+    parts::{columns, count, folded, hidden, job_link, number, sentence, state_words},
     site::Fields,
     visit::Visit,
 };
@@ -22,7 +23,7 @@ const JOBS_MAX: usize = 1_000;
 /// Maximum number of list pages that are requested to find those jobs.
 const PAGES_MAX: usize = 50;
 const REQUESTS_AT_ONCE: usize = 32;
-/// Maximum number of rows in a table on these pages.
+/// Further rows of a table on these pages are folded.
 const ROWS_MAX: usize = 50;
 /// The name of a row's checkbox is this and the job's id.
 const CHOSEN: &str = "job.";
@@ -39,6 +40,7 @@ struct Candidate {
     name: String,
     state: JobState,
     is_part: bool,
+    is_retried: bool,
 }
 
 /// The checkbox of a row. Empty if the person may change no jobs.
@@ -70,7 +72,10 @@ pub(crate) async fn confirm(visit: &Visit, query: &Fields) -> Result<Page, Error
     let (candidates, has_more) = match query.text("all") {
         Some(_) => matching(visit, verb, Filter::of(query).query(&visit.clock)?).await?,
         None => {
-            let chosen = ids(query.with_prefix(CHOSEN).map(|(id, _)| id))?;
+            let chosen = match query.optional::<JobId>("like")? {
+                Some(like) => stuck::jobs(visit, like).await?,
+                None => ids(query.with_prefix(CHOSEN).map(|(id, _)| id))?,
+            };
             (visit.jobs(chosen).await?.into_iter().map(Candidate::from).collect(), false)
         }
     };
@@ -118,8 +123,14 @@ pub(crate) async fn perform(visit: &Visit, form: &Fields) -> Result<Page, ErrorB
     let reason = form.text("reason");
     let requests = jobs.iter().map(|&job| {
         let key = once.map(|once| format!("{once}/{job}"));
-        let typed: Fields = [("once", key.as_deref()), ("reason", reason)].into_iter().collect();
-        async move { verb.action(job).send(visit, &typed).await.err().map(|error| (job, error)) }
+        let typed: Fields = [("reason", reason)].into_iter().collect();
+        async move {
+            // A second cancel would stop its clean-up steps.
+            if verb == Verb::Cancel && visit.job(job).await.is_ok_and(|job| job.state == JobState::Stopping) {
+                return None;
+            }
+            verb.action(job).send(visit, &typed, key).await.err().map(|error| (job, error))
+        }
     });
     let requests: Vec<_> = requests.collect();
     let outcomes: Vec<_> = stream::iter(requests).buffered(REQUESTS_AT_ONCE).collect().await;
@@ -141,8 +152,8 @@ pub(crate) async fn perform(visit: &Visit, form: &Fields) -> Result<Page, ErrorB
     Ok(Page::new("Jobs", title, main))
 }
 
-fn is_permitted(visit: &Visit) -> bool {
-    Action::Cancel { job: JobId::from_parts(0, 0) }.is_permitted(visit)
+pub(crate) fn is_permitted(visit: &Visit) -> bool {
+    Action::Cancel { job: JobId::from_parts(0, 0), seen: None }.is_permitted(visit)
 }
 
 fn ids<'t>(texts: impl Iterator<Item = &'t str>) -> Result<Vec<JobId>, ErrorBody> {
@@ -167,7 +178,10 @@ async fn matching(visit: &Visit, verb: Verb, mut query: ListQuery) -> Result<(Ve
     for _ in 0..PAGES_MAX {
         query.limit = u32::try_from(JOBS_MAX - found.len()).ok();
         let page = list(visit, query.clone()).await?;
-        found.extend(page.jobs.into_iter().map(|job| Candidate {
+        // R224: the work of a job that was retried is that of its retry now.
+        let open = page.jobs.into_iter().filter(|job| job.retried_by.is_none());
+        found.extend(open.map(|job| Candidate {
+            is_retried: false,
             is_part: job.step_of.is_some() || job.id.of_task().is_some(),
             id: job.id,
             name: job.name,
@@ -186,8 +200,9 @@ fn table(heading: &str, column: &str, rows: Vec<Markup>) -> Markup {
         @if !rows.is_empty() {
             section {
                 h2 { (heading) }
-                table.stack { (columns(&["Job", column])) tbody { @for row in rows.iter().take(ROWS_MAX) { tr { (row) } } } }
-                @if rows.len() > ROWS_MAX { p { small { "And " (number(rows.len() - ROWS_MAX)) " more." } } }
+                (folded(&rows, ROWS_MAX, |rows| html! {
+                    table.stack { (columns(&["Job", column])) tbody { @for row in rows { tr { (row) } } } }
+                }))
             }
         }
     }
@@ -202,7 +217,7 @@ impl Verb {
     const fn action(self, job: JobId) -> Action {
         match self {
             Self::Retry => Action::Retry { job },
-            Self::Cancel => Action::Cancel { job },
+            Self::Cancel => Action::Cancel { job, seen: None },
         }
     }
 
@@ -218,6 +233,7 @@ impl Verb {
         match self {
             Self::Retry if job.state == JobState::Succeeded => Some("it has succeeded"),
             Self::Retry if !self.suits(job.state) => Some("it has not ended"),
+            Self::Retry if job.is_retried => Some("it was retried already"),
             Self::Retry if job.is_part => Some("retry the job that it belongs to, so that later steps run too"),
             Self::Cancel if !self.suits(job.state) => Some("it has ended"),
             Self::Retry | Self::Cancel => None,
@@ -249,7 +265,7 @@ impl Verb {
 
     const fn rule(self) -> &'static str {
         self.either(
-            "Only whole jobs that have failed or were cancelled are retried.",
+            "Only whole jobs that have failed or were cancelled are retried, and each only once.",
             "Only jobs that have not ended can be cancelled.",
         )
     }
@@ -264,6 +280,6 @@ impl Candidate {
 impl From<JobView> for Candidate {
     fn from(job: JobView) -> Self {
         let is_part = job.step_of.is_some() || job.id.of_task().is_some();
-        Self { id: job.id, name: job.name, state: job.state, is_part }
+        Self { id: job.id, name: job.name, state: job.state, is_part, is_retried: job.retried_by.is_some() }
     }
 }

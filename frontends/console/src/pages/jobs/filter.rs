@@ -13,8 +13,8 @@ use crate::{
     time::Clock,
 };
 
-const NAMES: [&str; 11] =
-    ["state", "find", "queue", "label", "function", "node", "array", "within", "since", "until", "steps"];
+const NAMES: [&str; 12] =
+    ["state", "find", "queue", "label", "function", "node", "array", "within", "since", "until", "zone", "steps"];
 /// What `state` can be.
 const STATES: [(&str, &[JobState]); 6] = [
     ("", &[]),
@@ -48,6 +48,8 @@ impl<'f> Filter<'f> {
     pub(crate) fn query(self, clock: &Clock) -> Result<ListQuery, ErrorBody> {
         let invalid = |message: String| ErrorBody::new(ErrorCode::InvalidRequest, message);
         let given = |name| Some(self.value(name)).filter(|value| !value.is_empty());
+        let zone = self.zone(clock);
+        let clock = &clock.in_zone(zone).ok_or_else(|| invalid(format!("{zone:?} is not a time zone")))?;
         let time = |name| {
             let wrong = |text| invalid(format!("{text:?} is not a time such as 2027-01-31T08:00"));
             given(name).map(|text| clock.read(text).ok_or_else(|| wrong(text))).transpose()
@@ -118,12 +120,12 @@ impl<'f> Filter<'f> {
         }
     }
 
-    pub(super) fn form(self) -> Markup {
+    pub(super) fn form(self, clock: &Clock) -> Markup {
         let kept = ["state", "array"].map(|name| (name, self.value(name)));
         html! {
             form.filters id="filters" action=(PATH) aria-label="Filters" {
                 @for (name, value) in kept { @if !value.is_empty() { (hidden(name, value)) } }
-                (self.fields())
+                (self.fields(clock))
                 div.row {
                     button { "Filter" }
                     @if self.array().is_none() {
@@ -138,7 +140,7 @@ impl<'f> Filter<'f> {
     }
 
     /// The fields that the form of a search has, too.
-    pub(crate) fn fields(self) -> Markup {
+    pub(crate) fn fields(self, clock: &Clock) -> Markup {
         let field = |name: &str, label: &str, kind: &str, example: Option<&str>| {
             html! { label { span { (label) } input type=(kind) name=(name) value=(self.value(name)) placeholder=[example]; } }
         };
@@ -166,6 +168,8 @@ impl<'f> Filter<'f> {
                     (field("since", "From", "datetime-local", None))
                     (field("until", "Until", "datetime-local", None))
                 }
+                (hidden("zone", self.zone(clock)))
+                small { "Times are in " (text(self.zone(clock))) "." }
             }
         }
     }
@@ -182,6 +186,14 @@ impl<'f> Filter<'f> {
                 }
             }
         }
+    }
+
+    /// R227: an address with times names their zone, so that it means the same in every browser.
+    fn zone<'z>(self, clock: &'z Clock) -> &'z str
+    where
+        'f: 'z,
+    {
+        if self.has_any(&["since", "until"]) && self.has_any(&["zone"]) { self.value("zone") } else { clock.zone() }
     }
 
     fn has_any(self, names: &[&str]) -> bool {
@@ -218,8 +230,11 @@ mod tests {
         assert_eq!(labels("label=c%3DAcme,+Inc."), [("c".into(), "Acme, Inc.".into())]);
         let times = read("within=1h&since=2023-11-15T05:00&until=2023-11-15T07:13").unwrap();
         assert_eq!((times.since_ms, times.until_ms), (Some(1_699_996_400_000), Some(1_699_999_980_000)));
+        assert_eq!(read("until=2023-11-14T22:13&zone=UTC").unwrap().until_ms, times.until_ms);
         assert!(times.without_steps && !read("steps=1").unwrap().without_steps);
-        for wrong in ["label=a", "label=a%3D1,a%3D2", "since=soon", "within=x", "state=lost"] {
+        for wrong in
+            ["label=a", "label=a%3D1,a%3D2", "since=soon", "within=x", "state=lost", "since=2023-11-15T05:00&zone=Mars"]
+        {
             assert!(read(wrong).is_err(), "{wrong}");
         }
     }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use quorla_client::{LoggedRequest, Reply, Request, ServiceReply, ServiceRequest, ServiceView};
 
-use super::PAGE;
+use super::{PAGE, instance_name};
 use crate::{
     chart::response_time,
     parts::{address, columns, job_link, text},
@@ -45,7 +45,7 @@ pub(super) async fn section(visit: &Visit, view: &ServiceView, query: &Fields) -
 
 fn row(visit: &Visit, view: &ServiceView, request: &LoggedRequest) -> Markup {
     let instance = |job| match view.instances.iter().find(|instance| instance.job == job) {
-        Some(instance) => job_link(job, &format!("{}/{}", view.summary.name, instance.number)),
+        Some(instance) => job_link(job, &instance_name(view, instance)),
         None => job_link(job, &job.short()),
     };
     html! {

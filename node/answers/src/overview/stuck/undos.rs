@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorla_api::{StuckGroup, StuckReason};
+use quorla_api::{JobId, StuckGroup, StuckReason, limits::STUCK_JOBS_LISTED_MAX};
 
 use crate::{
     reading::Reading,
@@ -31,4 +31,13 @@ pub(super) fn failed_undos(reading: &Reading) -> ApiResult<(Vec<StuckGroup>, boo
         groups.entry((undo.team, &undo.queue, &undo.step_name, undo.is_unknown)).or_insert_with(oldest).jobs += 1;
     }
     Ok((groups.into_values().collect(), is_cut))
+}
+
+/// The failed undos of one group with this one.
+pub(super) fn failed_like(reading: &Reading, job: JobId) -> ApiResult<Vec<JobId>> {
+    let undos = reading.failed_undos(COUNTED_MAX)?;
+    let Some(own) = undos.iter().find(|undo| undo.job == job) else { return Ok(Vec::new()) };
+    let group = (own.team, &own.queue, &own.step_name, own.is_unknown);
+    let alike = undos.iter().filter(|undo| (undo.team, &undo.queue, &undo.step_name, undo.is_unknown) == group);
+    Ok(alike.map(|undo| undo.job).take(STUCK_JOBS_LISTED_MAX).collect())
 }

@@ -16,6 +16,8 @@ pub struct GatewayConfig {
     pub files: Option<TlsFiles>,
     /// The proxies whose `X-Forwarded-*` headers are kept.
     pub trusted_proxies: Vec<TrustedProxy>,
+    /// Whether `tls_ends_at` says that all requests come through a proxy that ends TLS.
+    pub is_behind_tls_proxy: bool,
     /// Connections at once. `None`: as many as the limit of open files allows, up to a default.
     pub connections: Option<u32>,
     /// The path at which the gateway answers the health checks of load balancers.
@@ -43,7 +45,12 @@ impl Reader<'_> {
         if let Some(path) = health_path.as_ref().filter(|path| !path.starts_with('/') || !path.bytes().all(is_plain)) {
             self.invalid("gateway.health_path", format!("{path:?} is not a path such as \"/.quorla/ready\""));
         }
+        let tls_ends_at = self.text("gateway.tls_ends_at", "node");
+        if !["node", "proxy"].contains(&tls_ends_at.as_str()) {
+            self.invalid("gateway.tls_ends_at", format!("{tls_ends_at:?} is neither node nor proxy"));
+        }
         GatewayConfig {
+            is_behind_tls_proxy: tls_ends_at == "proxy",
             bind,
             health_path,
             // The default is longer than the 60 s of common load balancers, so that they close a connection first.

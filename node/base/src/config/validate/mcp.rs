@@ -15,9 +15,9 @@ pub struct McpConfig {
 
 impl Reader<'_> {
     pub(super) fn mcp(&mut self) -> McpConfig {
-        let text = self.text("mcp.approval", "none");
+        let text = self.text("mcp.approval", "answers");
         let approval = Approval::named(&text).unwrap_or_else(|| {
-            self.invalid("mcp.approval", format!("{text:?} is not one of none, destructive and changes"));
+            self.invalid("mcp.approval", format!("{text:?} is not one of none, answers, destructive and changes"));
             Approval::Changes
         });
         McpConfig { approval, origins: self.origins("mcp.origins") }

@@ -60,7 +60,7 @@ pub(super) fn furnish(root: &Path, workdir: Option<&Path>, owner: Option<User>) 
     }
     ["etc/hosts", "etc/resolv.conf"].into_iter().try_for_each(|name| root.ensure_file(name).map(drop))?;
     let user = owner.unwrap_or_else(User::of_this_process);
-    let [user_line, group_line] = account_lines(user);
+    let [user_line, group_line] = account_lines(user, WORK);
     root.add_account("etc/passwd", user.uid, &user_line)?;
     root.add_account("etc/group", user.gid, &group_line)?;
 
